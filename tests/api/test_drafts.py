@@ -19,6 +19,7 @@ def create(api, **body):
     return api.post(f"/api/v1/campaigns/{campaign_id}/drafts", json=body)
 
 
+@pytest.mark.variation
 def test_markdown_and_word_sources_create_the_same_draft_text(api):
     file = {
         "name": "fees.docx",
@@ -38,6 +39,7 @@ def test_markdown_and_word_sources_create_the_same_draft_text(api):
     assert create(api, markdown=ENGLISH, language="en-GB").json["languages"] == ["en-GB"]
 
 
+@pytest.mark.variation
 def test_draft_reports_assignments_and_accepts_corrected_parts(api):
     parts = [block["part"] for block in create(api, markdown=FINISHED).json["assignments"]]
     assert parts[:4] == ["date", "legend", "recipient", "subject"]
@@ -47,6 +49,7 @@ def test_draft_reports_assignments_and_accepts_corrected_parts(api):
     assert create(api, markdown=FINISHED, parts=parts[1:]).status_code == 422
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("body", [{}, {"markdown": "A", "brief": "B"}])
 def test_creating_draft_requires_exactly_one_source(api, body):
     response = create(api, **body)
@@ -118,6 +121,7 @@ def test_changed_pdf_is_created_replaced_or_sent_only_with_confirmation(api):
     confirm(f"/api/v1/campaigns/{sent['campaign_id']}/drafts", file=upload_pdf("Follow-up"))
 
 
+@pytest.mark.variation
 def test_auditor_can_neither_run_the_cleaner_nor_download_a_draft(portal):
     api = scenario.create_api_client(portal, scenario.token(scenario.create_user(Role.auditor)).secret)
     file, letter_id = {"name": "damaged.pdf", "content": ""}, scenario.list_path_values()["letter_id"][0]

@@ -58,12 +58,14 @@ def list_outcomes(preview):
     return [line["outcome"] for line in preview["lines"]]
 
 
+@pytest.mark.variation
 def test_id_column_is_the_code_even_if_it_counts_from_one(api):
     sync(api, "ID,Company\n1,Otter Ltd\n2,Wren Ltd\n3,Lark Ltd")
     preview = sync(api, "ID,Company\n1,Otter Ltd\n2,Kite Ltd\n3,Lark Limited")
     assert list_outcomes(preview) == ["same", "changed", "changed"]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("heading", ["ID", "Code"])
 @pytest.mark.parametrize("stored", [["slug", None, "name_en"], [None, "slug", "name_en"]])
 def test_column_with_the_stored_codes_is_the_code(api, heading, stored):
@@ -79,12 +81,14 @@ def test_sheet_without_a_known_name_uses_the_column_that_resembles_the_codes(api
     assert list_outcomes(sync(api, "ID,Membership No,Company\n1,7001,Kite Ltd")) == ["changed"]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("heading", ["ID", "Membership No"])
 def test_formerly_ignored_column_does_not_hide_members_with_other_codes(api, heading):
     sync(api, "Code,Company\not,Otter Ltd")
     assert list_outcomes(sync(api, f"{heading},Company\n1,Otter Ltd")) == ["same"]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("rows", ["9,Otter Limited,", "1,Kite Ltd,鳶\n9,Kite Ltd,凧"])
 def test_import_gives_no_member_the_name_of_another(api, rows):
     sync(api, "Code,Company\n1,Otter Ltd")
@@ -98,6 +102,7 @@ def test_preview_lists_the_colleagues_that_a_cc_column_adds(api):
     assert line["changes"] == [{"column": "copied", "before": "", "after": "bo@otter.example, Bo Li"}]
 
 
+@pytest.mark.variation
 def test_numbering_that_restarts_is_not_the_code(api):
     assert list_outcomes(sync(api, "ID,Company\n1,Otter Ltd\n1,Wren Ltd")) == ["new", "new"]
 

@@ -26,6 +26,7 @@ def issued(app: Flask) -> CorrespondenceFixture:
     return create_correspondence_fixture()
 
 
+@pytest.mark.variation
 def test_public_api_returns_letters_only_after_publication(app: Flask, issued: CorrespondenceFixture) -> None:
     client = app.test_client()
     assert client.get("/api/v1/letters").json == {"items": [], "next_cursor": None}
@@ -59,6 +60,7 @@ def test_verify_endpoint_looks_up_letter_by_digest(app: Flask, issued: Correspon
         }
 
 
+@pytest.mark.variation
 def test_verify_endpoint_rejects_malformed_digest(app: Flask) -> None:
     for body in ({}, {"sha256": 5}, {"sha256": "ab"}, {"sha256": "zz" * 32}, {"sha256": None}):
         response = app.test_client().post("/api/v1/verify", json=body)
@@ -78,6 +80,7 @@ def test_api_errors_are_returned_as_problem_json(app: Flask) -> None:
         assert response.json["status"] == status
 
 
+@pytest.mark.variation
 def test_api_docs_page_lists_every_route(app: Flask) -> None:
     page = app.test_client().get("/api/docs").text
     rules = [rule for rule in app.url_map.iter_rules() if rule.rule.startswith("/api/v1/")]
@@ -89,6 +92,7 @@ def test_api_docs_page_lists_every_route(app: Flask) -> None:
 # --- management pages -----------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_administrator_can_create_and_revoke_token_in_browser(
     app: Flask, issued: CorrespondenceFixture
 ) -> None:
@@ -106,6 +110,7 @@ def test_administrator_can_create_and_revoke_token_in_browser(
     assert submit(admin, "/api/tokens", name="x", days="999").status_code == 422
 
 
+@pytest.mark.variation
 def test_webhook_hint_follows_the_private_servers_setting(
     app: Flask, issued: CorrespondenceFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -142,6 +147,7 @@ def test_administrator_can_register_and_manage_webhook_in_browser(
     assert submit(admin, f"/api/webhooks/{endpoint.id}/disable", on="/api/webhooks").status_code == 303
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("2.4.1")
 def test_verify_endpoint_is_rate_limited(app: Flask, issued: CorrespondenceFixture) -> None:
     client = app.test_client()
@@ -152,6 +158,7 @@ def test_verify_endpoint_is_rate_limited(app: Flask, issued: CorrespondenceFixtu
     assert rejected.mimetype == "application/problem+json"
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("path", ["/api/tokens", "/api/webhooks"])
 def test_members_cannot_open_token_and_webhook_pages(
     app: Flask, issued: CorrespondenceFixture, path: str

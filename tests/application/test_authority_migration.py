@@ -8,7 +8,7 @@ from portal import db
 from tests.application.test_migrations import empty_database
 from tests.conftest import postgres_cluster
 
-pytestmark = pytest.mark.both_databases
+pytestmark = [pytest.mark.variation, pytest.mark.both_databases]
 
 __all__ = ["empty_database", "postgres_cluster"]
 

@@ -38,6 +38,7 @@ def public_portal(tmp_path: Path) -> Flask:
 HOST = {"base_url": "https://portal.association.example"}
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("3.4.1", "12.2.1")
 def test_every_https_response_has_hsts_header(public_portal: Flask) -> None:
     client = public_portal.test_client()
@@ -46,6 +47,7 @@ def test_every_https_response_has_hsts_header(public_portal: Flask) -> None:
         assert response.headers.get("Strict-Transport-Security") == "max-age=31536000; includeSubDomains", url
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("3.3.1", "3.3.2", "3.3.3", "3.3.4")
 def test_https_cookies_are_host_prefixed_secure_httponly_and_samesite(public_portal: Flask) -> None:
     response = public_portal.test_client().get("/sign-in", **HOST)
@@ -94,12 +96,14 @@ def test_pages_that_require_sign_in_are_not_cacheable(app: Flask, personas) -> N
         assert "no-store" in client.get(url).headers["Cache-Control"], url
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("13.4.4")
 @pytest.mark.parametrize("method", ["TRACE", "TRACK", "CONNECT", "PUT", "DELETE"])
 def test_unused_http_methods_return_405(empty_app: Flask, method: str) -> None:
     assert empty_app.test_client().open("/sign-in", method=method).status_code == 405
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("13.4.1", "13.4.3")
 @pytest.mark.parametrize(
     "url",
@@ -117,12 +121,14 @@ def test_directory_listings_and_git_files_are_not_served(empty_app: Flask, url: 
     assert empty_app.test_client().get(url).status_code == 404
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("13.4.5", "15.2.3")
 @pytest.mark.parametrize("url", ["/inbox", "/styleguide", "/metrics", "/debug", "/console"])
 def test_development_urls_return_404_in_production(public_portal: Flask, url: str) -> None:
     assert public_portal.test_client().get(url, **HOST).status_code == 404
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("13.4.2", "16.5.1", "16.3.4")
 def test_unhandled_error_details_are_logged_but_hidden_from_response(public_portal: Flask, caplog) -> None:
     def failing_view() -> str:

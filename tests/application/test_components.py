@@ -104,6 +104,7 @@ def fetch_styleguide(app: Flask) -> str:
     return str(app.test_client().get("/styleguide").text)
 
 
+@pytest.mark.variation
 def test_the_styleguide_shows_every_component(empty_app: Flask) -> None:
     macros = set(_MACRO.findall((TEMPLATES / "components.html").read_text("utf-8")))
     used = set(re.findall(r"\bui\.(\w+)\(", (TEMPLATES / "styleguide.html").read_text("utf-8")))

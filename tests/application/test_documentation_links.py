@@ -4,6 +4,8 @@ import re
 from functools import cache
 from pathlib import Path
 
+import pytest
+
 from portal.config import ROOT
 
 FENCED_CODE = re.compile(r"^```.*?^```$", re.MULTILINE | re.DOTALL)
@@ -41,6 +43,7 @@ def test_relative_links_in_markdown_files_resolve() -> None:
     assert [f"{page.name}: {link}" for page, link in links if not target_exists(page, link)] == []
 
 
+@pytest.mark.variation
 def test_documentation_pages_cited_in_source_exist() -> None:
     sources = [path for path in ROOT.glob("portal/**/*") if path.suffix in SOURCE_SUFFIXES]
     sources += [path for path in ROOT.glob("deploy/**/*") if path.is_file()]

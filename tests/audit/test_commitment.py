@@ -132,6 +132,7 @@ def test_committed_content_is_copied_at_append_time(database):
     assert list_problems() == []
 
 
+@pytest.mark.variation
 @given(
     st.dictionaries(st.text(), st.integers(-99, 99) | st.text() | st.none()),
     st.binary(min_size=16, max_size=16),

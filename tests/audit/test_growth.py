@@ -1,10 +1,14 @@
 """The cost of appending and proving an entry barely grows with the log."""
 
+import pytest
+
 from portal import db
 from portal.audit import log
 from portal.audit.keys import load_or_make_signer
 from tests.audit.test_views import write
 from tests.conftest import make_actor
+
+pytestmark = pytest.mark.variation
 
 
 def count_vm_steps(key):

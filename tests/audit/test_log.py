@@ -98,6 +98,7 @@ def test_rolled_back_transaction_leaves_no_entries_or_position_gaps(database, ke
     assert check(key).is_intact
 
 
+@pytest.mark.variation
 def test_concurrent_appends_are_each_stored_once_without_gaps(database, key):
     barrier = threading.Barrier(8)
 
@@ -195,6 +196,7 @@ def test_inclusion_proof_is_for_the_latest_matching_entry(database, key):
     assert json.loads(proof("letters:letter:issued", "same").extra)["payload"] == {"n": 2}
 
 
+@pytest.mark.variation
 def test_signing_an_unchanged_log_returns_the_same_checkpoint(database, key):
     db.run(add, ACT, count=3)
     first = db.run(sign, ACT, key=key)

@@ -75,6 +75,7 @@ class Store:
 entries_of = st.lists(st.binary(max_size=8), max_size=70)
 
 
+@pytest.mark.variation
 @given(entries_of)
 def test_merkle_root_matches_rfc_6962(entries):
     store = Store(entries)

@@ -80,6 +80,7 @@ def test_invalid_signer_name_is_rejected(name):
         Signer(name, b"\x07" * 32)
 
 
+@pytest.mark.variation
 @given(st.text(st.characters(min_codepoint=0x20, exclude_categories=["Cs"]) | st.just("\n")))
 def test_signed_note_verifies_only_with_its_signers_key(text):
     note = SIGNER.sign(text + "\n")
@@ -202,6 +203,7 @@ def test_malformed_proof_is_rejected(text):
         TlogProof.parse(text)
 
 
+@pytest.mark.variation
 @given(st.integers(0, len(GOOD) - 1), st.characters(codec="utf-8"))
 def test_proof_with_any_character_changed_is_rejected(position, character):
     """This includes the opaque extra line, because the verifier hashes it to get the leaf."""

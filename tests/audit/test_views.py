@@ -62,6 +62,7 @@ def client(database: db.Database, key: keys.LogKey) -> FlaskClient:
     return app.test_client()
 
 
+@pytest.mark.variation
 def test_checkpoint_and_key_are_served_and_the_checkpoint_is_not_cached(
     client: FlaskClient, key: keys.LogKey
 ) -> None:
@@ -72,6 +73,7 @@ def test_checkpoint_and_key_are_served_and_the_checkpoint_is_not_cached(
     assert client.get("/log/vkey").text.strip() == key.vkey
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("position", [0, 1, 255, 256, 511, 512, ENTRIES - 1])
 def test_proof_leads_from_the_entry_to_the_checkpoint(
     client: FlaskClient, key: keys.LogKey, position: int
@@ -84,6 +86,7 @@ def test_proof_leads_from_the_entry_to_the_checkpoint(
     assert checkpoint.size == ENTRIES
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("position", [ENTRIES, ENTRIES + 2, ENTRIES + 3, 1 << 63, 1 << 80])
 def test_proof_beyond_the_checkpoint_returns_404(client: FlaskClient, position: int) -> None:
     assert client.get(f"/log/proof/{position}").status_code == 404
@@ -101,6 +104,7 @@ def hashes(data: bytes) -> list[bytes]:
     return [data[start : start + 32] for start in range(0, len(data), 32)]
 
 
+@pytest.mark.variation
 def test_tiles_rebuild_the_root(client: FlaskClient, key: keys.LogKey) -> None:
     """A client can compute the signed root from the tiles alone."""
     first, second = (client.get(f"/log/tile/0/{name}") for name in ("000", "001"))
@@ -129,6 +133,7 @@ def test_entry_bundles_hash_to_the_leaf_tiles(client: FlaskClient) -> None:
         )
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "path",
     [

@@ -12,6 +12,8 @@ from tests.identity.pages import small_app
 from tests.signoffs.scenario import CONSENTS
 from tests.support.disclosure import Campaign
 
+pytestmark = pytest.mark.variation
+
 NAME, TITLE = "Company 1, Inc.", "Starfall Odyssey"
 TEXT = f"{NAME} owns “{TITLE}”, and Company 2, Inc. does not."
 

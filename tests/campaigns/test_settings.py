@@ -59,6 +59,7 @@ def test_collects_works_setting_is_locked_by_started_list_or_open_vote(database)
     assert not {"schedule", "recipients", "cc"} & {*scenario.open().frame, *scenario.round.frame["addressee"]}
 
 
+@pytest.mark.variation
 def test_form_and_api_keep_campaign_fields_that_older_clients_omit(tmp_path, sqlite_database):
     with small_app(tmp_path, sqlite_database) as app:
         act = create_actors().staff

@@ -1,5 +1,7 @@
 """The campaign pages."""
 
+import pytest
+
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of, client_with_new_seat, submit
 from tests.campaigns.test_service import create_actors
@@ -49,6 +51,7 @@ def test_staff_create_campaign_and_invited_member_joins_through_pages(app):
     assert invited.get(f"{url}/edit").status_code == 403
 
 
+@pytest.mark.variation
 def test_member_cannot_see_other_invited_members(app):
     actors = create_actors()
     staff, client = client_with_new_seat(app, actors.staff), client_of(app, actors.member)

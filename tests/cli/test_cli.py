@@ -121,6 +121,7 @@ def get_letter_path(data: Path, edition: str = "public") -> Path:
 # --- init -----------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_init_gives_the_first_administrator_a_link_that_works_once(tmp_path):
     data = tmp_path / "data"
     result = run_command(
@@ -152,6 +153,7 @@ def test_init_gives_the_first_administrator_a_link_that_works_once(tmp_path):
     assert "Traceback" not in second_run.stderr
 
 
+@pytest.mark.variation
 def test_repeated_init_keeps_the_keys_and_rejects_an_invalid_admin_email(tmp_path):
     data = tmp_path / "data"
     first = run_command(data, "init")
@@ -167,6 +169,7 @@ def test_repeated_init_keeps_the_keys_and_rejects_an_invalid_admin_email(tmp_pat
 # --- worker ---------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_worker_once_sends_due_email_and_exits(tmp_path):
     data = tmp_path / "data"
     assert run_command(data, "worker", "--once").returncode == 2  # no database
@@ -236,6 +239,7 @@ def wait_until(condition, seconds: float = 30) -> None:
 # --- verify ---------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_verify_accepts_an_issued_letter_and_rejects_a_copy_with_an_extra_byte(issued, tmp_path):
     for edition in ("addressee", "public"):
         result = run_command(issued, "verify", get_letter_path(issued, edition))
@@ -250,6 +254,7 @@ def test_verify_accepts_an_issued_letter_and_rejects_a_copy_with_an_extra_byte(i
     assert "NO " in result.stdout
 
 
+@pytest.mark.variation
 @pytest.mark.usefixtures("verify_in_process")
 def test_verify_json_option_prints_the_verdict_as_json(issued, tmp_path):
     result = run_command(issued, "verify", "--json", get_letter_path(issued))
@@ -264,6 +269,7 @@ def test_verify_json_option_prints_the_verdict_as_json(issued, tmp_path):
     assert json.loads(result.stdout)["finding"] == "unknown"
 
 
+@pytest.mark.variation
 @pytest.mark.usefixtures("verify_in_process")
 def test_verify_prints_japanese_in_a_japanese_locale(issued):
     result = run_command(issued, "verify", get_letter_path(issued), LANG="ja_JP.UTF-8")
@@ -271,6 +277,7 @@ def test_verify_prints_japanese_in_a_japanese_locale(issued):
     assert re.match(r"[ぁ-んァ-ヶ一-龠]", result.stdout)
 
 
+@pytest.mark.variation
 def test_verify_exits_with_2_for_a_missing_file_or_database(tmp_path):
     letter = tmp_path / "letter.pdf"
     letter.write_bytes(b"%PDF-1.7")
@@ -324,6 +331,7 @@ def test_verify_offline_needs_key_certificate_and_proof(tmp_path):
 # --- doctor ---------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_doctor_reports_no_errors_for_a_healthy_installation(issued, tmp_path):
     assert run_command(tmp_path / "none", "doctor").returncode == 2
     result = run_command(issued, "doctor")
@@ -332,6 +340,7 @@ def test_doctor_reports_no_errors_for_a_healthy_installation(issued, tmp_path):
     assert re.search(r"^ok  The log is intact \(\d+ entries\)\.$", result.stdout, re.MULTILINE)
 
 
+@pytest.mark.variation
 def test_doctor_warns_about_demo_accounts(issued, tmp_path):
     assert re.search(
         f"^Warning: These demo accounts .*{demo.STAFF_EMAIL}",

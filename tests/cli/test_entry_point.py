@@ -53,10 +53,12 @@ def test_version_option_prints_a_version_that_is_in_the_changelog(tmp_path):
     assert f"\n## {portal.__version__}" in (ROOT / "CHANGELOG.md").read_text("utf-8")
 
 
+@pytest.mark.variation
 def test_entry_point_offers_every_flask_command_and_demo(app):
     assert set(main.commands) == {*app.cli.commands["portal"].commands, "demo"}
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "arguments",
     [
@@ -74,6 +76,7 @@ def test_commands_that_need_no_installation_create_none(tmp_path, arguments):
     assert not (tmp_path / "data").exists()
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("command", ["init", "doctor"])
 def test_commands_print_the_data_folder_and_database(tmp_path, command):
     lines = run_command(tmp_path, command).stdout.splitlines()

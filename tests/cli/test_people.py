@@ -13,6 +13,8 @@ from tests.cli.runner import run_command
 from tests.cli.test_cli import close_database, use_installation
 from tests.support.sessions import start_test_session
 
+pytestmark = pytest.mark.variation
+
 __all__ = ["close_database"]
 
 EMAIL = "aya@alliance.example"

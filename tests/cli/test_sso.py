@@ -98,6 +98,7 @@ def test_oidc_provider_can_be_added_without_a_member_or_without_auth_time(run_oi
     assert f"{id_}  enabled  -  " in run_oidc("list")[1]
 
 
+@pytest.mark.variation
 def test_oidc_add_prompts_for_the_client_secret_without_echoing(run_oidc) -> None:
     status, output = run_oidc("add", *build_options(secret=None), input="typed at the prompt\n")
     assert (status, "typed at the prompt" in output) == (0, False)
@@ -130,6 +131,7 @@ def test_oidc_add_reports_an_invalid_option_and_stores_nothing(run_oidc, changes
     assert list_providers() == []
 
 
+@pytest.mark.variation
 def test_duplicate_oidc_provider_is_rejected(run_oidc) -> None:
     add_provider(run_oidc)
     status, output = run_oidc("add", *build_options())
@@ -198,6 +200,7 @@ def test_disabling_an_oidc_provider_signs_out_and_emails_its_users(run_oidc) -> 
     assert [tuple(mail) for mail in mails] == [("mina@mizuki.example",)]
 
 
+@pytest.mark.variation
 def test_oidc_command_without_a_database_tells_the_operator_to_run_init(database, tmp_path) -> None:
     result = small_app(tmp_path).test_cli_runner().invoke(args=["portal", "oidc", "list"])
     assert (result.exit_code, "rensho init" in result.output) == (2, True)

@@ -45,6 +45,7 @@ def apply_next_migration(data: Path, *, min_revision: str | None = None) -> None
             database.execute(f"CREATE VIEW schema_compatibility AS SELECT '{min_revision}' AS min_revision")
 
 
+@pytest.mark.variation
 def test_commands_run_on_a_database_one_revision_ahead(data: Path):
     apply_next_migration(data)
     result = run_command(data, "init")
@@ -84,6 +85,7 @@ def test_startup_probe_and_container_health_check_ignore_http_proxy(tmp_path: Pa
     assert result.returncode == 0
 
 
+@pytest.mark.variation
 def test_an_installation_may_move_to_another_port_and_host(data: Path):
     for env in ({"PORT": "8001"}, {"RENSHO_BASE_URL": "https://portal.association.example"}):
         result = run_command(data, "doctor", **env)
@@ -93,6 +95,7 @@ def test_an_installation_may_move_to_another_port_and_host(data: Path):
     assert (data / "keys/log.origin").read_text() == "localhost:8000/log\n"
 
 
+@pytest.mark.variation
 def test_changed_log_origin_stops_startup_with_a_clear_error(data: Path):
     result = run_command(data, "doctor", RENSHO_LOG_ORIGIN="log.association.example")
     assert result.returncode == 3
@@ -101,6 +104,7 @@ def test_changed_log_origin_stops_startup_with_a_clear_error(data: Path):
     assert "Traceback" not in result.stderr
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("is_newer", [False, True])
 def test_database_behind_its_checkpoint_stops_startup_with_a_clear_error(data: Path, is_newer: bool):
     if is_newer:
@@ -158,6 +162,7 @@ def test_server_stops_responding_after_a_termination_signal(tmp_path: Path, sign
         assert not is_responding(running.url)
 
 
+@pytest.mark.variation
 def test_failed_startup_exits_with_gunicorns_boot_error_status(data: Path):
     with pytest.raises(SystemExit) as caught:
         create_app(from_environment({"RENSHO_DATA": str(data), "RENSHO_REHEARSAL": "yes"}))

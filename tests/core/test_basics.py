@@ -113,6 +113,7 @@ def test_canonical_json_matches_rfc_8785_examples(value, expected):
     assert canonical_json(value) == expected
 
 
+@pytest.mark.variation
 @given(st.dictionaries(st.text(max_size=5), st.integers(-(2**53) + 1, 2**53 - 1)))
 def test_digest_is_independent_of_key_order(value):
     assert digest_of(value) == digest_of(dict(reversed(value.items())))
@@ -133,6 +134,7 @@ def test_step_up_proof_is_bound_to_permission_and_digest():
     require_permission(act, Permission.countersignature_refuse, to_look=True)
 
 
+@pytest.mark.variation
 def test_only_rehearsal_code_creates_unbound_step_up_proofs():
     paths = [
         path.relative_to(ROOT).as_posix()

@@ -14,6 +14,7 @@ VALUES = st.recursive(
 )
 
 
+@pytest.mark.variation
 @given(VALUES)
 @example({"\U0001f600": 1, "\ufb33": 2})  # the other way round in UTF-16
 @example([{"a": 1.0}, 1e-7])
@@ -21,6 +22,7 @@ def test_canonical_json_matches_reference_library(value):
     assert canonical_json(value) == rfc8785.dumps(value)
 
 
+@pytest.mark.variation
 def test_every_character_is_encoded_as_in_reference_library():
     text = "".join(map(chr, (*range(0xD800), *range(0xE000, 0x110000))))
     assert canonical_json(text) == rfc8785.dumps(text)

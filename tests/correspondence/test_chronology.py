@@ -111,6 +111,7 @@ def test_renumbered_demand_shares_its_outcome_between_letters(case):
     assert not case.read(today=date(2027, 1, 1)).view.issues[0].demands[0].overdue
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("due", "state", "current"), [(25, "sealed", 25), (15, "sealed", 18), (25, "withdrawn", 18)]
 )
@@ -121,6 +122,7 @@ def test_follow_up_in_force_extends_a_deadline_but_never_shortens_it(case, due, 
     assert status.overdue == (current < NOW.day)
 
 
+@pytest.mark.variation
 def test_rejected_demand_is_overdue_until_its_follow_up_is_answered(case):
     case.reply(case.first, "refused", "met", at=AT)
     case.follow_up("Stop.", "Explain.", due="2026-12-20")
@@ -129,6 +131,7 @@ def test_rejected_demand_is_overdue_until_its_follow_up_is_answered(case):
     assert [status.overdue for status in case.read().view.demands] == [False, False]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("texts", "subject"),
     [(["Stop it."], "ABC-2026-0001"), (["Stop."], "Another product"), (["Stop.", "Stop."], "ABC-2026-0001")],
@@ -202,6 +205,7 @@ def test_each_reader_gets_only_its_events_in_the_associations_time_zone(case):
     assert not any(event.details for event in case.read().external_events)
 
 
+@pytest.mark.variation
 def test_impossible_dates_are_rejected(case):
     second, midnight = case.follow_up("Stop."), AT.replace(day=9, hour=15)
     delivery = case.send(AT + 2 * DAY)
@@ -218,6 +222,7 @@ def test_impossible_dates_are_rejected(case):
     assert [event.kind for event in case.read().events if event.issue.id == second] == ["issued", "response"]
 
 
+@pytest.mark.variation
 def test_case_moves_between_talks_and_litigation_and_keeps_every_move(case):
     stages = ["settlement", "litigation", "settlement", "litigation"]
     for n, stage in enumerate(stages):

@@ -82,6 +82,7 @@ def is_on_roll(issued, member):
     return issued.scenario.member_ids[member] in [line.member_id for line in roll]
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_follow_up_is_neither_shown_nor_sent_to_a_company_that_declined(issued):
     scenario = issued.scenario
@@ -107,6 +108,7 @@ def test_follow_up_is_neither_shown_nor_sent_to_a_company_that_declined(issued):
     assert (is_on_roll(issued, DECLINER), is_on_roll(issued, SILENT)) == (False, True)
 
 
+@pytest.mark.variation
 def test_staff_can_ask_a_company_that_declined_to_sign_the_follow_up(issued):
     scenario = issued.scenario
     decline(issued)
@@ -129,6 +131,7 @@ def test_issued_follow_up_and_its_supplement_stay_hidden_from_a_company_that_dec
     assert [entry.issue.id for entry in view.issues] == [issued.letter.id]
 
 
+@pytest.mark.variation
 def test_company_that_declined_an_unissued_letter_is_asked_about_the_next(database, make_scenario):
     scenario = make_scenario(6, officers=1)
     document = db.fetch(drafting.load_revision, scenario.open().revision_id).document
@@ -140,6 +143,7 @@ def test_company_that_declined_an_unissued_letter_is_asked_about_the_next(databa
     assert len(db.fetch(get_roll, scenario.open().id)) == 6
 
 
+@pytest.mark.variation
 def test_later_exhibit_is_hidden_from_a_company_that_declined_until_it_is_asked_again(issued):
     scenario = issued.scenario
 
@@ -163,6 +167,7 @@ def can_see(issued, member, exhibit):
     return exhibit.id in [entry.id for entry in exhibits]
 
 
+@pytest.mark.variation
 def test_exhibit_that_is_edited_later_is_hidden_from_a_company_that_declined(issued):
     scenario, exhibit = issued.scenario, add_exhibit(issued, hours=-1)
     decline(issued)
@@ -190,6 +195,7 @@ def test_recipient_only_exhibit_is_for_signatories_and_those_being_asked(issued)
     assert can_see(issued, SILENT, exhibit)
 
 
+@pytest.mark.variation
 def test_company_that_declined_gets_a_delivered_letter_only_once_it_is_published(issued, monkeypatch):
     monkeypatch.setattr(readers, "_is_delivered", lambda _session, _issue_id: True)
     decline(issued)

@@ -96,6 +96,7 @@ assessments = st.dictionaries(st.integers(1, 4), st.sampled_from(A), max_size=4)
 moments = st.datetimes(datetime(2026, 1, 1), datetime(2027, 1, 1), timezones=st.just(UTC))
 
 
+@pytest.mark.variation
 @given(
     st.lists(st.tuples(moments, assessments), max_size=6, unique_by=lambda pair: pair[0]),
     st.dates(DAY - timedelta(9), DAY + timedelta(9)),

@@ -74,6 +74,7 @@ def get_overdue_time(issued):
     return datetime.combine(deadline + timedelta(days=1), time(), zone).astimezone(UTC)
 
 
+@pytest.mark.variation
 def test_reply_is_announced_once_to_every_signatory_even_if_its_text_is_withheld(issued):
     record_reply(issued)
     ordinary = sorted(take_emails(issued, "response"))
@@ -97,6 +98,7 @@ def test_replies_that_are_shared_later_are_announced_together_and_once(issued):
         assert list_notified(issued) == expected
 
 
+@pytest.mark.variation
 def test_current_signer_gets_personal_links_and_staff_hear_of_inquiries_and_mandates(
     database, make_scenario, tmp_path
 ):
@@ -154,6 +156,7 @@ def test_overdue_email_names_the_follow_up_that_set_the_deadline(issued):
     assert issued.letter.reference not in text
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("reason", ["old", "answered", "withdrawn", "settled"])
 def test_old_demand_or_closed_case_is_not_announced(issued, reason):
     at = get_overdue_time(issued) + timedelta(days=7 if reason == "old" else 0)

@@ -338,6 +338,7 @@ def test_public_page_shows_the_sign_on_link_only_if_public_and_not_withdrawn(iss
     assert read_public_page(issued).xpath("//a[starts-with(@href, '/sign-on/')]") == []
 
 
+@pytest.mark.variation
 def test_visitor_is_told_that_letter_is_issued_and_can_still_ask_to_sign(app, issued):
     link = db.run(links.open_link, issued.scenario.staff, letter_id=issued.issue.letter_id)
     visitor = Visitor(app, link.path)

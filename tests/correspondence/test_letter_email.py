@@ -124,6 +124,7 @@ def test_cover_email_is_in_recipient_language(tmp_path, sqlite_database, make_sc
     assert (draft.issue.editions[0].projection["prevails"], draft.language) == ("ja", "en")
 
 
+@pytest.mark.variation
 def test_draft_has_us_date_and_shortened_subject(office, monkeypatch):
     changes = {
         "date": "2026-11-21",
@@ -142,6 +143,7 @@ def test_draft_has_us_date_and_shortened_subject(office, monkeypatch):
     assert draft.subject.endswith(f"({issue.reference})")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_cover_note_reuses_salutation_except_in_japanese(office, monkeypatch, language):
     sections = {language: [{"blocks": [{"kind": "salutation", "text": "Dear **Minister**"}]}]}
@@ -247,6 +249,7 @@ def test_rejected_cc_fails_alone_is_hidden_from_members_and_cannot_be_resent_fro
         db.run(outbox.resend_message, office.staff, message_id=logged.id)
 
 
+@pytest.mark.variation
 def test_invalid_addresses_and_oversized_letter_are_rejected(office, monkeypatch):
     too_many = [f"user{number}@recipient.example" for number in range(letter_email.MAX_ADDRESSES + 1)]
     for to in (["legal"], [" , "], [f"{TO}\r\nBcc: {CC}"], [f"jane {TO}"], too_many):
@@ -305,6 +308,7 @@ def test_address_is_suggested_for_a_follow_up_but_not_for_sending_again(office):
     assert get_address(office.issued.issue_follow_up()) == ""
 
 
+@pytest.mark.variation
 def test_unsealed_letter_cannot_be_sent(scenario):
     with pytest.raises(Conflict, match="not been sealed"):
         db.run(
@@ -316,6 +320,7 @@ def test_unsealed_letter_cannot_be_sent(scenario):
         )
 
 
+@pytest.mark.variation
 def test_email_to_test_inbox_is_not_a_delivery_and_rehearsal_subject_is_marked(office, tmp_path):
     configured = mailer.get_mailer()
     mailer.configure_mailer(
@@ -341,6 +346,7 @@ def test_email_to_test_inbox_is_not_a_delivery_and_rehearsal_subject_is_marked(o
     assert office.received()[0]["Subject"].startswith("[REHEARSAL] ")
 
 
+@pytest.mark.variation
 def test_delivery_stays_queued_until_accepted_and_fails_without_its_file_or_message(office, monkeypatch):
     office.relay.replies[f"RCPT TO:<{TO}>"] = "451 4.7.1 greylisted"
     (delivery,) = office.send()
@@ -386,6 +392,7 @@ def test_pages_mention_editions_only_to_readers_of_two_that_differ(office):
     assert replace(all_public, editions=all_public.editions[:1]).editions_differ
 
 
+@pytest.mark.variation
 def test_manual_delivery_is_recorded_in_one_form_dated_now_with_optional_slip(office):
     path = f"/issues/{office.letter.id}/deliveries/new"
     form = office.open_form(path)
@@ -400,6 +407,7 @@ def test_manual_delivery_is_recorded_in_one_form_dated_now_with_optional_slip(of
     assert (by_post.tracking, by_post.slip.name) == ("12-34", "slip.txt")
 
 
+@pytest.mark.variation
 def test_api_sends_once_and_needs_send_scope_to_send_or_record_a_delivery(office):
     def call(scope, path, body=None):
         headers = {"Authorization": f"Bearer {secrets[scope]}"}
@@ -427,6 +435,7 @@ def test_api_sends_once_and_needs_send_scope_to_send_or_record_a_delivery(office
     assert listed == [(TO, "queued", False), (CC, "queued", True), ("Front desk", "dispatched", False)]
 
 
+@pytest.mark.variation
 def test_public_edition_can_be_emailed_and_stays_the_default(office):
     path = f"{office.path}?edition=public"
     assert path in office.client.get(office.path).text

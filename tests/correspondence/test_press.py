@@ -122,6 +122,7 @@ def test_embargo_saves_the_statement_unless_it_has_a_withheld_name(app_and_lette
     assert read_public(app, issued)[1].startswith("We thank Company 0.")
 
 
+@pytest.mark.variation
 def test_removed_name_leaves_the_prose(app_and_letter):
     app, issued = app_and_letter
     issued.run(letters.publish_issue)
@@ -161,6 +162,7 @@ def test_statement_groups_the_signatories_in_the_language_of_the_letter(issued):
     assert "sends a letter" in db.fetch(press.suggest_press_text, page, True).texts["en"]
 
 
+@pytest.mark.variation
 def test_count_of_unnamed_signatories_needs_no_list_before_it(issued):
     page = replace(issued.run(letters.preview_public_letter), sequel=LetterAddenda(3))
     text = documents.render_document_text(press.build_press_statement(press.build_public_case(page)), "ja")

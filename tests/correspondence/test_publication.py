@@ -46,6 +46,7 @@ def test_only_the_current_embargo_publishes_the_letter(issued):
         issued.run(embargo.cancel_embargo)
 
 
+@pytest.mark.variation
 def test_nothing_is_public_until_the_worker_ends_the_embargo(app_and_letter):
     app, issued = app_and_letter
     issued.run(embargo.set_embargo, until=AT + HOUR)
@@ -82,6 +83,7 @@ def test_press_kit_names_only_the_members_of_the_public_edition(app_and_letter):
     assert [n for n in range(6) if f"Company {n}" in everything or f"第{n}社" in everything] == [0, 2]
 
 
+@pytest.mark.variation
 def test_open_graph_and_schema_org_metadata_match_the_register(app_and_letter):
     app, issued = app_and_letter
     issued.run(letters.publish_issue)

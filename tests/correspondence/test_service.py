@@ -67,6 +67,7 @@ def read_log() -> list[tuple[str, dict]]:
 # --- deliveries -----------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_delivery_steps_are_logged_without_personal_data(database) -> None:
     scenario = create_correspondence_fixture()
     delivery = dispatch_delivery(scenario)
@@ -88,6 +89,7 @@ def test_delivery_steps_are_logged_without_personal_data(database) -> None:
     assert "Hanako" not in json.dumps(read_log())
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("steps", "allowed"),
     [
@@ -142,6 +144,7 @@ def test_future_dispatch_and_confirmation_before_dispatch_are_rejected(
         )
 
 
+@pytest.mark.variation
 def test_unsealed_letter_cannot_have_deliveries_or_responses(scenario: CorrespondenceFixture) -> None:
     with pytest.raises(Conflict):
         prepare_delivery(scenario, issue_id=scenario.reserved_id)
@@ -149,12 +152,14 @@ def test_unsealed_letter_cannot_have_deliveries_or_responses(scenario: Correspon
         respond(scenario, issue_id=scenario.reserved_id)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("text", ["", "  ", "x" * 8_001])
 def test_blank_or_overlong_delivery_recipient_is_rejected(scenario: CorrespondenceFixture, text: str) -> None:
     with pytest.raises(ValidationError):
         prepare_delivery(scenario, to_text=text)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("role", [Role.counsel, Role.officer, Role.auditor, Role.signatory])
 def test_counsel_officer_auditor_and_signatory_cannot_prepare_a_delivery(
     scenario: CorrespondenceFixture, role: Role
@@ -173,6 +178,7 @@ def test_counsel_officer_auditor_and_signatory_cannot_prepare_a_delivery(
 # --- responses ------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_response_updates_demand_status_and_is_logged(database) -> None:
     scenario = create_correspondence_fixture()
     late = date(2026, 12, 19)
@@ -192,6 +198,7 @@ def test_response_updates_demand_status_and_is_logged(database) -> None:
     )
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("assessed", [{}, {1: A.met}, {1: A.met, 2: A.met, 3: A.met}])
 def test_response_must_assess_exactly_the_letters_demands(scenario: CorrespondenceFixture, assessed) -> None:
     with pytest.raises(ValidationError):
@@ -199,6 +206,7 @@ def test_response_must_assess_exactly_the_letters_demands(scenario: Corresponden
     assert read_log() == []
 
 
+@pytest.mark.variation
 def test_recorded_response_cannot_be_updated(database) -> None:
     scenario = create_correspondence_fixture()
     respond(scenario)
@@ -206,6 +214,7 @@ def test_recorded_response_cannot_be_updated(database) -> None:
         session.execute(sa.text("UPDATE response SET summary = 'nothing'"))
 
 
+@pytest.mark.variation
 def test_member_cannot_record_a_response(scenario: CorrespondenceFixture) -> None:
     with pytest.raises(Forbidden):
         respond(scenario, scenario.one)
@@ -214,6 +223,7 @@ def test_member_cannot_record_a_response(scenario: CorrespondenceFixture) -> Non
 # --- what a member sees ---------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_participant_sees_deliveries_without_staff_notes(scenario: CorrespondenceFixture) -> None:
     dispatch_delivery(scenario)
     (view,) = overview(scenario, scenario.one).issues[0].deliveries
@@ -221,10 +231,12 @@ def test_participant_sees_deliveries_without_staff_notes(scenario: Correspondenc
     assert overview(scenario, scenario.staff).issues[0].deliveries[0].note == "sent by Hanako"
 
 
+@pytest.mark.variation
 def test_correspondence_lists_only_sealed_letters(scenario: CorrespondenceFixture) -> None:
     assert [item.issue.id for item in overview(scenario, scenario.staff).issues] == [scenario.issue_id]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("who", ["declined", "stranger"])
 def test_non_participant_cannot_read_correspondence_or_raise_an_inquiry(
     scenario: CorrespondenceFixture, who: str
@@ -256,6 +268,7 @@ def raise_inquiry(scenario: CorrespondenceFixture):
     )
 
 
+@pytest.mark.variation
 def test_an_inquiry_is_forwarded_and_answered(database) -> None:
     scenario = create_correspondence_fixture()
     inquiry = raise_inquiry(scenario)
@@ -269,6 +282,7 @@ def test_an_inquiry_is_forwarded_and_answered(database) -> None:
         db.run(service.forward_inquiry, scenario.staff, inquiry_id=inquiry.id)
 
 
+@pytest.mark.variation
 def test_inquiry_is_hidden_from_other_members(scenario: CorrespondenceFixture) -> None:
     inquiry = raise_inquiry(scenario)
     with pytest.raises(NotFound):
@@ -286,6 +300,7 @@ def test_member_cannot_answer_and_staff_cannot_raise_an_inquiry(scenario: Corres
         db.run(service.raise_inquiry, scenario.staff, campaign_id=scenario.campaign_id, text="x")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "url",
     ["javascript:alert(1)", "data:text/html,x", "video.example", "https://", "https://[x", "//x.example"],
@@ -295,6 +310,7 @@ def test_inquiry_url_must_be_an_absolute_web_url(scenario: CorrespondenceFixture
         db.run(service.raise_inquiry, scenario.one, campaign_id=scenario.campaign_id, text="x", url=url)
 
 
+@pytest.mark.variation
 def test_unknown_correspondence_ids_raise_not_found(scenario: CorrespondenceFixture) -> None:
     for use_case, arguments in (
         (service.get_delivery, {"delivery_id": "f" * 32}),

@@ -139,6 +139,7 @@ def test_reply_keeps_its_upload_while_staff_edit_and_share_it(app_and_letter):
     assert [part in member.get(chronology).text for part in ("They know", "They praise")] == [False, True]
 
 
+@pytest.mark.variation
 def test_staff_see_who_can_read_a_reply_from_a_program_and_can_hide_it(app_and_letter):
     app, issued = app_and_letter
     reply, staff = record_reply(issued, "About COMPANY 1."), client_of(app, issued.scenario.staff)
@@ -150,6 +151,7 @@ def test_staff_see_who_can_read_a_reply_from_a_program_and_can_hide_it(app_and_l
     assert read_reply(issued, 1, reply) == ("", None)
 
 
+@pytest.mark.variation
 def test_program_can_keep_a_passage_of_the_press_statement(issued):
     statement = PressText({"en": "News\nWe thank Company 1, Inc. for this.\nMore."})
     with pytest.raises(ValidationError, check=names_company) as caught:
@@ -279,6 +281,7 @@ def test_earlier_message_with_a_removed_name_does_not_prevent_changing_the_signe
         assert (request.name, request.message) == ("Ann Lee", "")
 
 
+@pytest.mark.variation
 def test_reasons_that_members_are_emailed_cannot_name_an_unnamed_signer(database, make_scenario):
     scenario, text = make_scenario(6, officers=1), "Company 1, Inc. asked for this."
     round_id = scenario.open().id
@@ -453,6 +456,7 @@ def test_follow_up_restores_the_exhibits_that_no_longer_have_a_secret(tmp_path, 
         assert issue_and_list_shown() == ["Film 2", "Film by Company 2, Inc."]
 
 
+@pytest.mark.variation
 @pytest.mark.usefixtures("layout_9")
 def test_sealing_does_not_hide_exhibits_that_staff_shared(tmp_path, database):
     with small_app(tmp_path, database) as app:

@@ -73,6 +73,7 @@ def test_late_joiner_signs_the_original_text_and_addressee_and_counts_once(issue
     assert issued.get_addenda().total == 2
 
 
+@pytest.mark.variation
 def test_supplement_text_is_fixed_and_its_roll_excludes_earlier_signers(app_and_letter):
     _app, issued = app_and_letter
     scenario, letter_id = issued.scenario, issued.start_supplement()
@@ -102,6 +103,7 @@ def test_supplement_text_is_fixed_and_its_roll_excludes_earlier_signers(app_and_
     assert list_roll_members(scenario) == [3, 4]
 
 
+@pytest.mark.variation
 def test_supplement_to_a_withdrawn_letter_cannot_be_started_or_issued(app_and_letter):
     _app, issued = app_and_letter
     letter_id = issued.start_supplement()

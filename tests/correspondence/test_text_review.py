@@ -18,6 +18,8 @@ from tests.application.small_app import small_app
 from tests.letters.register.test_readers import list_mail
 from tests.support.disclosure import HIDDEN, Campaign
 
+pytestmark = pytest.mark.variation
+
 
 @pytest.fixture
 def case(tmp_path, database):

@@ -47,6 +47,7 @@ def publish(
     db.run(write, SYSTEM)
 
 
+@pytest.mark.variation
 def test_member_sees_confirmed_delivery_and_proof_but_not_staff_details(
     app: Flask, scenario: CorrespondenceFixture
 ) -> None:
@@ -135,6 +136,7 @@ def test_inquiry_page_shows_the_answer_and_is_hidden_from_other_members(
     assert "They removed it." in page_text(author.get(url))
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("who", ["declined", "stranger"])
 def test_correspondence_pages_return_404_to_non_participants(
     app: Flask, scenario: CorrespondenceFixture, who: str
@@ -156,6 +158,7 @@ def test_unpublished_letter_is_not_listed_and_returns_404(
         assert anonymous.get(path).status_code == 404
 
 
+@pytest.mark.variation
 def test_published_letter_is_public_in_both_languages_and_as_pdf(
     app: Flask, scenario: CorrespondenceFixture
 ) -> None:
@@ -190,6 +193,7 @@ def test_public_page_of_a_withdrawn_letter_shows_the_reason(
     assert "Withdrawn" in page_text(anonymous.get("/letters"))
 
 
+@pytest.mark.variation
 def test_public_page_renders_emphasis_footnotes_and_the_coalition_sentence(
     app: Flask, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -83,6 +83,7 @@ def test_board_shows_each_members_progress_steps(voting):
     ]
 
 
+@pytest.mark.variation
 def test_last_contact_is_the_later_of_email_and_member_action(voting):
     scenario = voting.scenario
     assert [contact.code for contact in voting.contacts()] == ["signoffs/request"] * 3
@@ -99,6 +100,7 @@ def test_last_contact_is_the_later_of_email_and_member_action(voting):
     assert "1 reminder" in voting.text()
 
 
+@pytest.mark.variation
 def test_bounced_email_is_flagged_until_another_is_sent(voting):
     scenario = voting.scenario
     with db.get_database().write.begin() as connection:
@@ -158,6 +160,7 @@ def test_lapsed_vote_still_shows_missing_approvals_after_new_vote_opens(voting):
     assert "1 more signature" in voting.client.get(f"/rounds/{first}").text
 
 
+@pytest.mark.variation
 def test_board_csv_export_applies_the_current_filter(voting):
     voting.scenario.sign(0)
     rows = list(
@@ -198,6 +201,7 @@ def _count_statements(voting):
     return len(count)
 
 
+@pytest.mark.variation
 def test_table_lists_one_page_of_members(voting, monkeypatch):
     build = filters.build_table_spec
     monkeypatch.setattr(filters, "build_table_spec", lambda status: replace(build(status), size=2))
@@ -238,6 +242,7 @@ def test_invitee_without_an_account_is_shown_with_the_state_of_the_invitation(ap
     assert voting.names() == [2, 0, 1]
 
 
+@pytest.mark.variation
 def test_withdrawal_before_issue_is_the_last_activity(voting):
     voting.scenario.sign(0)
     voting.scenario.withdraw(0)

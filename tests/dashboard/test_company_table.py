@@ -75,6 +75,7 @@ def test_signer_of_two_companies_has_a_row_for_each(app, office):
     assert set(Status(app, office).rows) == {ACME, AOZORA, "Quay Books Ltd"}
 
 
+@pytest.mark.variation
 def test_companies_without_comments_come_first_while_the_draft_is_out(app, office):
     circulate(office)
     Visitor(app).press("Add comment", comment="Say which fees.").enter_code("Confirm and send")
@@ -114,6 +115,7 @@ def test_reminder_keeps_earlier_link_and_session_and_returns_to_the_filtered_pag
     assert Visitor(app).link != jane.link
 
 
+@pytest.mark.variation
 def test_company_that_has_answered_gets_its_link_and_no_reminder(app, office):
     view = office.send()
     Visitor(app).sign()
@@ -125,6 +127,7 @@ def test_company_that_has_answered_gets_its_link_and_no_reminder(app, office):
     assert count_reminders(office, view) == 0
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("naming", "note"), [("addressee", "Named to the recipient only"), ("unnamed", "Counted but not named")]
 )
@@ -142,6 +145,7 @@ def test_original_request_is_resent_when_the_reminder_limit_is_reached(app, offi
     assert count_reminders(office, view) == 0
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("send", "subject"), [(circulate, "Please comment"), (Office.send, "Reminder")])
 def test_button_replaces_a_locked_link_with_one_email(app, office, send, subject):
     zenith, ren = "Zenith Ltd", "ren@zenith.example"
@@ -159,6 +163,7 @@ def test_button_replaces_a_locked_link_with_one_email(app, office, send, subject
     assert read_mail(JANE)[-1].startswith(subject)
 
 
+@pytest.mark.variation
 def test_replacing_all_links_revokes_the_old_link_and_sends_a_new_one(app, office):
     circulate(office)
     old, status = Visitor(app), Status(app, office).open("?q=jane")
@@ -168,6 +173,7 @@ def test_replacing_all_links_revokes_the_old_link_and_sends_a_new_one(app, offic
     assert (old.open(old.link).status, Visitor(app).status) == (404, 200)
 
 
+@pytest.mark.variation
 def test_link_button_reports_a_former_member_and_ignores_an_external_back_url(app, office):
     office.send()
     status = Status(app, office)
@@ -185,6 +191,7 @@ def test_details_are_behind_a_link_that_keeps_the_filter(app, office):
     assert "Text hash" in status.open("?q=jane&details=1").page.xpath("string(//details[@open])")
 
 
+@pytest.mark.variation
 def test_link_is_not_sent_to_a_disabled_account(app, office):
     office.send()
     Visitor(app).start_session()
@@ -193,6 +200,7 @@ def test_link_is_not_sent_to_a_disabled_account(app, office):
         db.run(send_link, office.staff, letter_id=office.letter.id, member_id=office.members[ACME])
 
 
+@pytest.mark.variation
 def test_export_rejects_a_round_of_another_letter(app, office):
     view, client = office.send(), Status(app, office).client
     other = db.run(

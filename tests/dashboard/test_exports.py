@@ -4,6 +4,7 @@ import io
 import zipfile
 from datetime import UTC, datetime, timedelta
 
+import pytest
 import sqlalchemy as sa
 
 from portal import db
@@ -16,6 +17,7 @@ from tests.application.small_app import client_with_new_seat, submit
 from tests.works.sample_lists import MIST, ROCKET, make_works_scenario
 
 
+@pytest.mark.variation
 def test_campaign_zip_contains_all_tables_with_safe_names_and_cells(app):
     scenario = make_works_scenario()
     scenario.submit_works(scenario.one, MIST, ROCKET)
@@ -42,6 +44,7 @@ def test_campaign_zip_contains_all_tables_with_safe_names_and_cells(app):
     assert files["members.csv"] == staff.get(f"{board}.csv").data
 
 
+@pytest.mark.variation
 def test_members_cannot_start_or_open_campaign_export(app):
     scenario = make_works_scenario()
     staff = client_with_new_seat(app, scenario.staff)

@@ -10,6 +10,8 @@ from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
 from tests.works.sample_lists import MIST, WorksScenario, make_works_scenario
 
+pytestmark = pytest.mark.variation
+
 
 def set_participation_state(scenario: WorksScenario, member_id: str, state: str) -> None:
     change = sa.text("UPDATE participation SET state = :state WHERE member_id = :member")

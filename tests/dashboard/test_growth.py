@@ -1,5 +1,7 @@
 """Counts that are grouped in SQL equal those computed member by member, and do not grow with the roll."""
 
+import pytest
+
 from portal import db
 from portal._deprecated.dashboard import get_campaign_board, query_groups
 from portal.dashboard import progress
@@ -7,6 +9,8 @@ from portal.signoffs import tally
 from portal.signoffs.quorum.evaluation import evaluate_quorum
 from portal.signoffs.rounds.queries import get_roll
 from tests.bench.query_counter import count_queries
+
+pytestmark = pytest.mark.variation
 
 
 def test_sql_grouped_tally_equals_per_member_tally(database, make_scenario):

@@ -22,6 +22,8 @@ from tests.correspondence.conftest import app_and_letter
 from tests.signoffs.scenario import build_scenario, create_test_campaign
 from tests.support.sessions import client_for
 
+pytestmark = pytest.mark.variation
+
 __all__ = ["app_and_letter"]
 
 

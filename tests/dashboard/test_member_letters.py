@@ -57,6 +57,7 @@ def test_row_waits_only_until_the_company_answers(app, vote):
         assert ("Waiting for you" in page) is (number == 2)
 
 
+@pytest.mark.variation
 def test_only_a_signatory_is_offered_the_download(app_and_letter):
     app, letter = app_and_letter
     assert ">Download<" in member_client(app, letter.scenario).get("/").text
@@ -78,6 +79,7 @@ def test_signer_for_two_companies_has_a_row_for_each(app, vote):
     assert len(companies) == 2
 
 
+@pytest.mark.variation
 def test_strict_letter_is_hidden_from_a_code_session(app, draft):
     send_request(open_vote(draft, "strict"))
     configure(assurance="standard")
@@ -85,6 +87,7 @@ def test_strict_letter_is_hidden_from_a_code_session(app, draft):
     assert "No letters yet." in client_with(app, sign_in()).get("/").text
 
 
+@pytest.mark.variation
 def test_letter_does_not_wait_for_someone_who_is_only_copied(app, vote):
     send_request(vote)
     update(SignatureRequest, for_works=True, is_copy=True)

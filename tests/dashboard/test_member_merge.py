@@ -230,6 +230,7 @@ def test_merge_fills_missing_identifiers_and_resolves_duplicate_to_survivor(scen
     assert [view.id for view in listed] == [scenario.member_ids[0], survivor_id]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("kept_state", "duplicate_state", "kept_after", "duplicate_after"),
     [
@@ -303,6 +304,7 @@ def test_merge_combines_works_lists_without_duplicates(scenario):
     assert rows_where(UndoRecord) == []
 
 
+@pytest.mark.variation
 def test_works_list_stays_submitted_if_merge_adds_nothing(scenario):
     fill(scenario, 1, "星空", submit=WorkListing.addressee)
     fill(scenario, 2, "星空")
@@ -423,30 +425,36 @@ def assert_merge_succeeds(scenario):
     assert get_row(Merged, duplicate).into_id == survivor
 
 
+@pytest.mark.variation
 def test_different_corporate_numbers_block_merge(scenario):
     set_member_fields(scenario, corporate_number=("7000012050002", "3010001076738"))
     assert_merge_blocked(scenario, "have different identifiers")
 
 
+@pytest.mark.variation
 def test_different_leis_block_merge(scenario):
     set_member_fields(scenario, lei=("529900T8BM49AURSDO55", "5493001KJTIIGC8Y1R12"))
     assert_merge_blocked(scenario, "have different identifiers")
 
 
+@pytest.mark.variation
 def test_company_cannot_be_merged_with_association(scenario):
     set_member_fields(scenario, kind=("company", "association"))
     assert_merge_blocked(scenario, "cannot merge an association with a company")
 
 
+@pytest.mark.variation
 def test_merge_into_former_member_is_rejected(scenario):
     set_member_fields(scenario, left_at=(AT, None))
     assert_merge_blocked(scenario, "has left the association")
 
 
+@pytest.mark.variation
 def test_member_cannot_be_merged_with_itself(scenario):
     assert_merge_blocked(scenario, "Select a different member", twin_id=scenario.member_ids[1])
 
 
+@pytest.mark.variation
 def test_merged_member_cannot_be_merged_again(scenario):
     merge(scenario)
     assert_merge_blocked(scenario, "has already been merged")
@@ -456,6 +464,7 @@ def test_merged_member_cannot_be_merged_again(scenario):
     )
 
 
+@pytest.mark.variation
 def test_conflicting_participation_answers_block_merge(scenario):
     db.run(
         campaigns.end_participation,
@@ -472,6 +481,7 @@ def test_open_vote_blocks_merge(scenario):
     assert_merge_blocked(scenario, "has been asked to sign revision 1")
 
 
+@pytest.mark.variation
 def test_carried_vote_blocks_merge_until_letter_is_frozen(scenario):
     scenario.submissions.clear()
     scenario.open()
@@ -488,6 +498,7 @@ def test_carried_vote_blocks_merge_until_letter_is_frozen(scenario):
     )
 
 
+@pytest.mark.variation
 def test_letter_returned_to_drafting_does_not_block_merge(scenario):
     scenario.submissions.clear()
     scenario.open()
@@ -501,6 +512,7 @@ def test_letter_returned_to_drafting_does_not_block_merge(scenario):
     assert_merge_succeeds(scenario)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("carried", [False, True])
 def test_a_superseded_vote_does_not_block_a_merge(scenario, carried):
     scenario.submissions.clear()
@@ -511,12 +523,14 @@ def test_a_superseded_vote_does_not_block_a_merge(scenario, carried):
     assert_merge_succeeds(scenario)
 
 
+@pytest.mark.variation
 def test_abandoned_letter_does_not_block_merge(scenario):
     scenario.open()
     db.run(signoffs.abandon_letter, scenario.staff, letter_id=scenario.letter_id)
     assert_merge_succeeds(scenario)
 
 
+@pytest.mark.variation
 def test_merge_preview_of_unknown_member_raises_not_found(scenario):
     with pytest.raises(NotFound):
         preview(scenario, twin_id="0" * 32)
@@ -527,6 +541,7 @@ def test_merge_preview_of_unknown_member_raises_not_found(scenario):
 # --- authorization and stale previews -------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_merge_with_stale_preview_is_rejected(scenario):
     digest = preview(scenario).digest
     db.run(
@@ -543,6 +558,7 @@ def test_merge_with_stale_preview_is_rejected(scenario):
     assert dump_database() == before
 
 
+@pytest.mark.variation
 def test_merge_requires_step_up_bound_to_members_and_preview(scenario):
     digest = preview(scenario).digest
     arguments = merge_ids(scenario)

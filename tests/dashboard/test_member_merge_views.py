@@ -62,6 +62,7 @@ def digest_in_form(page):
     return page.split('name="shown"')[1].split('value="')[1].split('"')[0]
 
 
+@pytest.mark.variation
 def test_staff_can_merge_members_in_browser_after_confirming_password(app, staff, pair):
     restore_step_up(app)
     target, duplicate = pair
@@ -86,6 +87,7 @@ def test_staff_can_merge_members_in_browser_after_confirming_password(app, staff
     assert (response.status_code, response.headers["Location"]) == (302, f"/members/{target.id}")
 
 
+@pytest.mark.variation
 def test_blocked_merge_shows_reason_and_hides_button(staff, pair):
     target, duplicate = pair
     act = system_actor(datetime.now(UTC))
@@ -135,6 +137,7 @@ def test_stale_merge_form_is_redisplayed_with_current_preview(staff, pair):
     assert digest_in_form(text) == preview_digest(target, duplicate)
 
 
+@pytest.mark.variation
 def test_merge_page_for_unknown_member_returns_404(staff, pair):
     assert "This page does not exist" in staff.get(f"/members/{pair[0].id}/merge?twin={'0' * 32}", 404)
     assert "This page does not exist" in staff.get(f"/members/{'0' * 32}/merge", 404)
@@ -185,6 +188,7 @@ def test_member_with_duplicate_name_is_created_only_after_confirmation(staff, pa
     ).startswith("/members/")
 
 
+@pytest.mark.variation
 def test_duplicate_corporate_number_error_links_to_existing_member(staff):
     first = make_member(corporate_number="7000012050002")
     text = staff.post(
@@ -203,6 +207,7 @@ def test_duplicate_corporate_number_error_links_to_existing_member(staff):
     assert f"/members/{other.id}/merge?twin={first.id}" in text
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("path", ["merge", "sisters"])
 def test_member_users_cannot_open_merge_or_affiliate_pages(app, pair, path):
     manager = sign_in_manager(app, pair[0])

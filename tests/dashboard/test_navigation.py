@@ -25,6 +25,7 @@ NOW = datetime.now(UTC)
 site, round_id = voting_site.site, link_signer.round_id  # fixtures
 
 
+@pytest.mark.variation
 def test_campaign_tabs_redirect_to_current_letter_and_vote(app):
     scenario = build_scenario(2, at=NOW - timedelta(days=1))
     staff = client_for(app, scenario.staff.person_id)
@@ -38,6 +39,7 @@ def test_campaign_tabs_redirect_to_current_letter_and_vote(app):
     assert "/review" not in staff.get("/").text
 
 
+@pytest.mark.variation
 def test_campaign_summary_is_shown_until_there_is_a_letter(app):
     scenario = make_works_scenario()
     current = db.read(campaigns.get_campaign, scenario.staff, scenario.campaign_id)
@@ -67,6 +69,7 @@ def test_paused_questionnaire_is_the_next_step_until_it_is_cleared(app):
     assert "Write or upload the letter." in staff.get("/").text
 
 
+@pytest.mark.variation
 def test_contact_with_the_recipient_can_be_noted_before_the_first_letter(app):
     scenario = make_works_scenario()
     staff, case = client_with_new_seat(app, scenario.staff), f"/campaigns/{scenario.campaign_id}"
@@ -74,6 +77,7 @@ def test_contact_with_the_recipient_can_be_noted_before_the_first_letter(app):
     assert staff.get(f"{case}/correspondence").text.count("Add note") == 1
 
 
+@pytest.mark.variation
 def test_former_checklist_redirects_to_the_signing_page(site, round_id):
     path = f"/campaigns/{site.scenario.campaign_id}/steps"
     response = site.client(site.member(0)).get(path, follow_redirects=True)
@@ -109,6 +113,7 @@ def test_email_code_session_sees_only_accessible_links(site, round_id):
         assert (response.status_code, response.request.path == "/sign-in") == (200, False), link
 
 
+@pytest.mark.variation
 def test_a_name_that_ends_a_sentence_has_one_full_stop(app):
     template = '{{ _("Signed by %(name)s.", name="Aoba Inc.") }} {{ message }}'
     with app.test_request_context():

@@ -73,6 +73,7 @@ def kana(vote):
     return start_code_session(send_request(vote))
 
 
+@pytest.mark.variation
 def test_corrected_address_takes_the_letter_and_the_old_one_loses_it(app, vote, kana):
     assert can_open(app, vote, kana)
     assert "no longer work" in edit(app, vote, "correct", EMAIL, email="kana@company.example").text
@@ -82,18 +83,21 @@ def test_corrected_address_takes_the_letter_and_the_old_one_loses_it(app, vote, 
     assert entries(vote)["kana@company.example"].person.title == "Counsel"
 
 
+@pytest.mark.variation
 def test_successor_does_not_inherit_the_job_title(app, vote, kana):
     edit(app, vote, "correct", EMAIL, email=RIN.email, name=RIN.name)
     entry = entries(vote)[RIN.email]
     assert (entry.person.title, entry.cases[0].person.title) == ("", "")
 
 
+@pytest.mark.variation
 def test_corrected_name_reaches_the_letter_and_ends_nothing(app, vote, kana):
     edit(app, vote, "correct", EMAIL, name="Kana Morii")
     assert can_open(app, vote, kana)
     assert entries(vote)[EMAIL].cases[0].person.name == "Kana Morii"
 
 
+@pytest.mark.variation
 def test_removing_a_signer_needs_a_choice(app, vote, kana):
     assert edit(app, vote, "remove", EMAIL).status_code == 422
     edit(app, vote, "remove", EMAIL, successor="nobody")
@@ -102,6 +106,7 @@ def test_removing_a_signer_needs_a_choice(app, vote, kana):
     assert all(entry.seat and not entry.cases for entry in entries(vote).values())
 
 
+@pytest.mark.variation
 def test_removed_signers_successor_gets_the_place_and_the_letter(app, vote, kana):
     change(vote, people.add_colleague, person=RIN)
     edit(app, vote, "remove", EMAIL, successor=entries(vote)[RIN.email].id)
@@ -109,6 +114,7 @@ def test_removed_signers_successor_gets_the_place_and_the_letter(app, vote, kana
     assert (entry.is_signer, entry.is_colleague, entry.cases[0].signs) == (True, False, True)
 
 
+@pytest.mark.variation
 def test_person_who_only_holds_a_request_can_be_removed(app, vote):
     session = start_code_session(send_request(vote, use_case=requests.request_works))
     page = edit(app, vote, "remove", EMAIL, successor="nobody").text
@@ -126,6 +132,7 @@ def test_chosen_signer_takes_open_letters_and_the_former_one_is_copied(app, vote
     assert "1 colleague copied" in client_for(app, vote.staff.person_id).get("/members").text
 
 
+@pytest.mark.variation
 def test_signature_of_a_removed_address_is_offered_for_voiding(app, vote, kana):
     path = f"/rounds/{vote.round.id}/sign"
     post_form(client_with(app, kana), path, "title", title="Counsel", naming="public", decision="approve")
@@ -134,6 +141,7 @@ def test_signature_of_a_removed_address_is_offered_for_voiding(app, vote, kana):
     assert f"/approvals/{warning.approval.id}/void" in page
 
 
+@pytest.mark.variation
 def test_editing_the_member_keeps_its_contact_and_the_released_post_ends_access(app, vote, kana):
     client, path = client_for(app, vote.staff.person_id), f"/members/{vote.member_ids[0]}/edit"
     assert "Member updated." in post_form(client, path, "slug", category="games").text
@@ -186,6 +194,7 @@ def test_merge_moves_colleagues_but_not_a_removed_address(draft):
     assert EMAIL not in entries(draft)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("contacts", [0, 1])
 def test_importing_the_export_changes_nothing(app, draft, contacts):
     for member in range(contacts):
@@ -199,6 +208,7 @@ def test_importing_the_export_changes_nothing(app, draft, contacts):
     assert [line.changes for line in plan.lines if line.outcome != "same"] == []
 
 
+@pytest.mark.variation
 def test_colleague_with_only_an_address_can_be_erased(draft):
     change(draft, people.add_colleague, person=CompanyPerson(RIN.email))
     administrator = replace(draft.staff, roles=frozenset({Role.administrator}))
@@ -221,6 +231,7 @@ def test_api_changes_colleagues_only_when_they_are_listed(draft):
     assert put(colleagues=[]) == []
 
 
+@pytest.mark.variation
 def test_status_shows_a_company_left_without_a_signer(app, vote, kana):
     update(Seat, Seat.member_id == vote.member_ids[0], ended_at=vote.staff.at)
     client, path = client_for(app, vote.staff.person_id), f"/rounds/{vote.round.id}"
@@ -241,12 +252,14 @@ def open_page(app, scenario, page):
     return lxml.html.fromstring(client_for(app, scenario.staff.person_id).get(path).text)
 
 
+@pytest.mark.variation
 def test_people_pages_belong_to_the_members_tab(app, draft):
     make_kana_contact(draft)
     for page in "new", "correct", "remove", "signer":
         assert open_page(app, draft, page).xpath("//nav//a[@aria-current]/@href") == ["/members"], page
 
 
+@pytest.mark.variation
 def test_removal_offers_no_successor_in_japanese(app, vote, kana):
     db.run(choose_language, vote.staff, language="ja")
     assert "後任なし" in open_page(app, vote, "remove").text_content()

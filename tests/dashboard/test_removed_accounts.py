@@ -111,6 +111,7 @@ def test_replaced_signer_loses_only_that_seat_and_the_letter_passes_on(app, draf
     assert sorted(mail.recipient for mail in list_mail("signoffs/request")) == [EMAIL, RIN.email]
 
 
+@pytest.mark.variation
 def test_no_seat_ends_without_a_step_up_for_that_action(app, draft, kana):
     ensure_authenticator(draft.staff.person_id)
     for response in (
@@ -130,6 +131,7 @@ def test_no_seat_ends_without_a_step_up_for_that_action(app, draft, kana):
     assert list_companies(kana) == [draft.member_ids[0]]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("successor", ["changed since", "the importer", "a viewer"])
 def test_worker_appoints_only_a_confirmed_successor_who_can_be_invited(app, draft, kana, successor):
     import_successor(app, draft, get_staff_email(draft) if successor == "the importer" else RIN.email)
@@ -159,6 +161,7 @@ def test_removed_accounts_signature_is_attributed_and_offered_for_voiding(app, d
     assert f"/approvals/{warning.approval.id}/void" in staff.get(f"/members/{draft.member_ids[0]}").text
 
 
+@pytest.mark.variation
 def test_import_at_strict_copies_nobody_and_proposes_to_remove_the_replaced_signer(app, draft, kana):
     form = preview_successor(client_for(app, draft.staff.person_id), draft)
     assert [option.text for option in form.inputs["person-2-0"]] == ["Signs", "Leave out"]
@@ -166,6 +169,7 @@ def test_import_at_strict_copies_nobody_and_proposes_to_remove_the_replaced_sign
     assert "copied" not in form.text_content()
 
 
+@pytest.mark.variation
 def test_merge_does_not_bring_back_the_account_of_a_removed_address(draft):
     person = create_account()
     give_seat(draft, person, member=1)
@@ -174,6 +178,7 @@ def test_merge_does_not_bring_back_the_account_of_a_removed_address(draft):
     assert list_companies(person) == []
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("page", ["remove", "correct", "import"])
 def test_seat_stays_if_staff_untick_the_box(app, draft, kana, page):
     replace_signer(app, draft, page, remove_account=False)
@@ -181,6 +186,7 @@ def test_seat_stays_if_staff_untick_the_box(app, draft, kana, page):
     assert entries(draft)[RIN.email].cases[0].signs
 
 
+@pytest.mark.variation
 def test_box_is_shown_only_for_a_seat_and_ignored_for_the_same_address(app, draft, kana):
     change(draft, people.add_colleague, person=RIN)
     client, path = client_for(app, draft.staff.person_id), f"/members/{draft.member_ids[0]}/people/correct"
@@ -212,6 +218,7 @@ def closed(draft, kana):
     return draft
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("page", ["remove", "import"])
 def test_confirmed_successor_can_enrol_when_no_letter_is_open(app, closed, page):
     replace_signer(app, closed, page)

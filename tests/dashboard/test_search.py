@@ -198,6 +198,7 @@ def count_hits(act: Actor, text: str, kind: SearchKind | None = None) -> dict[st
 ONE_OF_EACH = {"campaigns": 1, "letters": 1, "people": 1, "works": 1, "exhibits": 1}
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 @pytest.mark.parametrize(
     "query",
@@ -227,6 +228,7 @@ def test_search_filtered_by_kind_hides_other_members_records(data, kind):
     assert results.groups == ()
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("query", [OWN, "つぐみ", "ﾂｸﾞﾐ", "tsugumi", "tugumi"])
 def test_search_finds_members_own_records_in_any_script(data, query):
     assert count_hits(data.mine, query) == ONE_OF_EACH | {"people": 2}
@@ -249,6 +251,7 @@ def test_viewer_search_returns_no_people(data):
     assert count_hits(viewer, OWN) == dict.fromkeys(("campaigns", "letters", "works", "exhibits"), 1)
 
 
+@pytest.mark.variation
 def test_invited_member_finds_campaign_but_not_letters_or_exhibits(data):
     def reset_to_invited(session, _act):
         session.execute(
@@ -275,6 +278,7 @@ def test_works_are_found_by_identifier_with_or_without_hyphens(data, query):
     assert count_hits(data.mine, query) == {"works": 1}
 
 
+@pytest.mark.variation
 def test_search_finds_submitted_works_for_staff_and_draft_works_for_members(data):
     target = {"campaign_id": data.campaign_id, "member_id": data.mine.member_id}
     latest = db.read(lambda s, _a: works.get_latest_submission(s, **target), data.staff)
@@ -332,6 +336,7 @@ def test_search_ranks_closest_match_first_and_paginates_all_hits(data, monkeypat
     assert (group.found, group.more) == (47, False), "bigram hits are counted from the index"
 
 
+@pytest.mark.variation
 def test_spelling_suggestions_include_only_visible_names(data):
     suggestions = db.read(search.search_all, data.staff, text="kinshijako").instead
     assert {"en": "kinshijaku Inc.", "ja": "金糸雀堂"} in suggestions
@@ -454,6 +459,7 @@ def test_search_suggestions_render_as_small_fragment_or_full_page(app, web_data)
     )
 
 
+@pytest.mark.variation
 def test_search_query_count_is_independent_of_hit_count(app, web_data):
     client = client_for_actor(app, web_data.staff)
 

@@ -112,6 +112,7 @@ def test_stats_count_answers_conditions_stages_and_timeline(database):
     assert [item.at for item in result.happenings] == sorted(item.at for item in result.happenings)
 
 
+@pytest.mark.variation
 def test_stats_count_works_by_kind_year_and_territory(database):
     scenario = make_works_scenario()
     scenario.submit_works(
@@ -129,6 +130,7 @@ def test_stats_count_works_by_kind_year_and_territory(database):
     assert (works.worldwide, works.silent, works.total) == (1, 1, 4)
 
 
+@pytest.mark.variation
 def test_stats_exclude_draft_and_returned_works_lists(database):
     from portal.works import service as works
 
@@ -164,6 +166,7 @@ def test_stats_query_count_is_independent_of_member_count(tmp_path, sqlite_templ
 # --- the page and the files -------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_every_chart_has_matching_table_and_csv(app):
     scenario = open_vote()
     scenario.sign(0)
@@ -214,6 +217,7 @@ def test_stats_for_unknown_campaign_or_chart_return_404(app):
 # --- who sees what ----------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_members_cannot_open_stats_page_or_csv_files(app):
     scenario = open_vote(visibility=Visibility.names)
     act = scenario.signatories[scenario.member_ids[0]]
@@ -226,6 +230,7 @@ def test_members_cannot_open_stats_page_or_csv_files(app):
         assert "animation" not in response.text
 
 
+@pytest.mark.variation
 def test_draft_works_stats_are_visible_only_to_the_owning_member(app):
     from portal.works import stats
 
@@ -245,6 +250,7 @@ def test_draft_works_stats_are_visible_only_to_the_owning_member(app):
             db.read(stats.draft_works_stats, act, **target)
 
 
+@pytest.mark.variation
 def test_status_shows_signature_count_and_links_to_stats(app):
     scenario = open_vote()
     scenario.sign(0)
@@ -253,6 +259,7 @@ def test_status_shows_signature_count_and_links_to_stats(app):
     assert f"/campaigns/{scenario.campaign_id}/figures" in response.text
 
 
+@pytest.mark.variation
 def test_best_case_tally_does_not_count_declines_as_approvals(database):
     scenario = open_vote(4, rule=RULE)
     scenario.sign(1, "decline", reason="No.")
@@ -268,6 +275,7 @@ def evaluate_prospects(session, round_id, at):
     return tally.evaluate_prospects(session, round_id, at)
 
 
+@pytest.mark.variation
 def test_works_csv_lists_counts_by_type_and_year(app):
     scenario = make_works_scenario()
     scenario.submit_works(

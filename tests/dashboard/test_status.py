@@ -81,6 +81,7 @@ def open_round(scenario, rule="2/3", **options):
     return scenario.open(rule, deadline=scenario.staff.at + 10 * DAY, **options)
 
 
+@pytest.mark.variation
 def test_campaign_without_a_letter_offers_to_write_one(app):
     scenario = make_works_scenario()
     status = read_status(app, scenario, client=client_with_new_seat(app, scenario.staff))
@@ -99,6 +100,7 @@ def test_preview_of_an_invalid_draft_leads_to_the_editor(app):
     )
 
 
+@pytest.mark.variation
 def test_circulated_letter_is_out_for_comments_until_it_is_sent(app):
     scenario = build_recent_scenario()
     circulate(scenario)
@@ -130,6 +132,7 @@ def test_signing_stage_shows_progress_bar_deadline_and_primary_action_once(app):
     assert "Send reminders" in text
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("condition", "quorum"),
     [
@@ -220,6 +223,7 @@ def test_issued_letter_stays_on_status_while_its_supplement_is_a_todo(app_and_le
     assert (status.stage, status.todos) == ("Withdrawn", {})
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("zone", "is_overdue"), [("Asia/Tokyo", True), ("America/Los_Angeles", False)])
 def test_demand_is_overdue_by_the_date_in_the_associations_time_zone(
     app_and_letter, monkeypatch, zone, is_overdue
@@ -234,6 +238,7 @@ def test_demand_is_overdue_by_the_date_in_the_associations_time_zone(
     assert ("Overdue" in client.get("/").text) is is_overdue
 
 
+@pytest.mark.variation
 def test_failed_delivery_is_a_todo_until_a_later_one_succeeds(app_and_letter):
     _app, issued = app_and_letter
     scenario, reference = issued.scenario, issued.letter.reference

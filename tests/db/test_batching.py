@@ -8,6 +8,8 @@ from portal.core.ids import new_id
 from portal.members.models import Member
 from tests.members.conftest import make_member
 
+pytestmark = pytest.mark.variation
+
 
 @db.batched_query("id")
 def query_member(weight):

@@ -52,6 +52,7 @@ def test_results_are_cached_within_a_page_but_not_across_pages(other_connection)
     assert read() is not read()
 
 
+@pytest.mark.variation
 def test_primed_rows_are_not_read_again_within_a_page(other_connection):
     def list_people(session):
         rows = session.execute(Person.__table__.select()).all()

@@ -35,6 +35,7 @@ def select_messages(keys, template):
     return query.where(Message.recipient == SPECIAL_CHARACTERS).order_by(Message.key)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("count", [0, 1, 8, 9])
 def test_prepared_query_returns_the_same_rows_as_sqlalchemy(database, count):
     for number in range(10):
@@ -55,6 +56,7 @@ def test_prepared_query_returns_the_same_rows_as_sqlalchemy(database, count):
         assert [repr(row._asdict()) for row in rows] == [repr(row._asdict()) for row in expected]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("count", [1, 8, 9])
 def test_bulk_inserted_rows_are_found_by_key_and_duplicates_are_rejected(database, count):
     nodes = [{"level": 1, "place": number, "hash": bytes([number])} for number in range(count)]

@@ -162,6 +162,7 @@ def test_append_only_table_rejects_updates_and_deletes(things, statement):
     assert len(read(lambda s, _a: s.scalars(sa.select(AppendOnlyRow.id)).all())) == 1
 
 
+@pytest.mark.variation
 def test_lock_row_prevents_lost_updates_between_threads(things):
     run(add, name="a", value=0)
     key = read(lambda s, _a: s.scalars(sa.select(Thing.id)).one())
@@ -179,6 +180,7 @@ def test_lock_row_prevents_lost_updates_between_threads(things):
         run(lambda session, _act: db.lock_row(session, Thing, "none"))
 
 
+@pytest.mark.variation
 def test_bulk_insert_returns_the_number_of_rows(things):
     rows = ({"id": new_id(), "name": str(n), "at": AT, "value": n} for n in range(12_001))
     assert run(lambda session, _act: db.bulk_insert(session, Thing.__table__, rows)) == 12_001

@@ -116,6 +116,7 @@ def _list_accepted_changes(database):
     return accepted
 
 
+@pytest.mark.variation
 def test_evidence_tables_reject_every_delete_and_immutable_column_update(database):
     assert set(_get_append_only_tables()) >= APPEND_ONLY_TABLES
     assert _list_accepted_changes(database) == []

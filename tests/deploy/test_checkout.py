@@ -61,6 +61,7 @@ def test_pages_give_a_command_until_the_database_is_migrated(sqlite_database, tm
     assert client.get("/").status_code == 200
 
 
+@pytest.mark.variation
 def test_api_description_is_served_before_the_database_is_migrated(app, monkeypatch):
     monkeypatch.setattr(db, "is_schema_behind", lambda _: True)
     monkeypatch.setitem(app.before_request_funcs, None, [*app.before_request_funcs[None]])
@@ -69,6 +70,7 @@ def test_api_description_is_served_before_the_database_is_migrated(app, monkeypa
     assert app.test_client().get("/api/v1/openapi.json").status_code == 200
 
 
+@pytest.mark.variation
 def test_staff_are_told_when_no_worker_is_running(sqlite_database, tmp_path):
     act = system_actor(datetime.now(UTC))
     db.run(members.set_association, act, code="FCA", names={"en": "FCA"}, address={}, contact="a@fca.example")

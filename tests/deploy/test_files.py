@@ -100,6 +100,7 @@ def test_container_image_runs_unprivileged_and_includes_only_listed_files():
     }
 
 
+@pytest.mark.variation
 def test_container_image_includes_every_file_that_the_application_reads():
     names = set()
     for path in (ROOT / "portal").rglob("*.py"):

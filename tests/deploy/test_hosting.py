@@ -127,6 +127,7 @@ def test_data_folder_that_cannot_be_created_is_named(tmp_path: Path):
         config.from_environment({"RENSHO_DATA": str(tmp_path / "file/data")})
 
 
+@pytest.mark.variation
 def test_lost_keys_are_named_and_restoring_them_helps(tmp_path: Path):
     keys = tmp_path / "keys"
     run_command(tmp_path, "init")
@@ -161,6 +162,7 @@ def test_former_host_redirects_once_to_the_same_path_at_the_base_url(sqlite_data
     assert client.post("/verify", base_url="https://old.example").status_code == 400
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("trusted", "warnings"), [(0, 1), (1, 1), (2, 0), (3, 1)])
 def test_wrong_proxy_count_is_logged_once(sqlite_database, tmp_path: Path, caplog, trusted, warnings):
     client = small_app(tmp_path, trusted_proxies=trusted).test_client()

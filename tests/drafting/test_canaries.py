@@ -209,6 +209,7 @@ def test_no_form_response_leaks_private_comments(planted):
     assert set().union(*leaks.values()) == set()
 
 
+@pytest.mark.variation
 def test_no_email_leaks_private_comments_to_other_users(planted):
     planted.app.extensions["rensho-worker"]().drain(datetime.now(UTC))
     with db.get_database().read.connect() as connection:
@@ -225,6 +226,7 @@ def test_no_email_leaks_private_comments_to_other_users(planted):
     assert find_canaries(mails[False]) == set()
 
 
+@pytest.mark.variation
 def test_audit_log_contains_no_comment_text(planted):
     with db.get_database().read.connect() as connection:
         content = " ".join(

@@ -185,6 +185,7 @@ def test_hostile_text_is_shown_literally_in_html_pdf_and_word(app: Flask, scenar
             )
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("1.1.2", "2.2.1")
 def test_unprintable_text_is_saved_but_reported_and_blocks_publishing(
     app: Flask, scenario: SignoffScenario

@@ -16,6 +16,8 @@ from portal.drafting.text.inline import normalize_runs, parse_inline, write_inli
 from portal.drafting.text.plain_text import parse_source, remove_ids, text_to_source
 from tests.drafting.strategies import RUNS, full_letter_texts, letter_texts, without_ids
 
+pytestmark = pytest.mark.variation
+
 METADATA = DocxMetadata(1, 1, datetime(2026, 12, 1, tzinfo=UTC))
 
 

@@ -34,6 +34,7 @@ def save(scenario, versions=None, **texts):
     )
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_a_letter_is_composed_from_the_brief(scenario):
     view = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id)
@@ -78,6 +79,7 @@ def test_unchanged_save_keeps_version_and_overlong_text_is_rejected(scenario):
         save(scenario, en="x" * 200_001)
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_publishing_makes_an_immutable_numbered_revision(scenario):
     view = scenario.publish("Deadline moved.", lambda code, text: text.replace(DUE, LATER))
@@ -90,6 +92,7 @@ def test_publishing_makes_an_immutable_numbered_revision(scenario):
         session.execute(sa.text("UPDATE revision SET note = 'x'"))
 
 
+@pytest.mark.variation
 def test_publishing_emails_the_members_that_take_part(scenario):
     leaver = scenario.signatories[scenario.member_ids[0]]
     db.run(campaigns.end_participation, leaver, campaign_id=scenario.campaign_id, member_id=leaver.member_id)
@@ -106,6 +109,7 @@ def test_publishing_emails_the_members_that_take_part(scenario):
     assert f"/drafts/{view.letter_id}/current\n" in text
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_paragraph_ids_are_stable_across_revisions_and_never_reused(scenario):
     def blocks(view):
@@ -144,6 +148,7 @@ def list_changed_lines(scenario):
     ]
 
 
+@pytest.mark.variation
 def test_publishing_unchanged_stale_or_invalid_draft_is_rejected(scenario):
     versions = {code: draft.version for code, draft in get_working_copy(scenario).items()}
 
@@ -172,6 +177,7 @@ def test_publishing_unchanged_stale_or_invalid_draft_is_rejected(scenario):
     assert caught.value.problems[0].where == "en/line 1"
 
 
+@pytest.mark.variation
 def test_working_copy_and_revisions_can_be_compared(scenario):
     first = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).latest
     save(
@@ -186,6 +192,7 @@ def test_working_copy_and_revisions_can_be_compared(scenario):
     assert set(lines) == {"en", "ja"}
 
 
+@pytest.mark.variation
 def test_participant_can_read_revision_but_not_working_copy(scenario):
     signatory = scenario.signatories[scenario.member_ids[0]]
     (view,) = db.read(drafting.list_letters, signatory, campaign_id=scenario.campaign_id)
@@ -235,6 +242,7 @@ def test_abandoned_letter_cannot_be_saved_or_published(scenario):
         scenario.publish()
 
 
+@pytest.mark.variation
 def test_creating_letter_with_invalid_brief_or_unknown_campaign_fails(scenario):
     with pytest.raises(ValidationError):
         db.run(
@@ -248,6 +256,7 @@ def test_creating_letter_with_invalid_brief_or_unknown_campaign_fails(scenario):
         db.run(drafting.create_letter, scenario.staff, campaign_id="0" * 32, brief=brief)
 
 
+@pytest.mark.variation
 def test_a_campaign_without_works_lists_gets_no_reference_to_a_schedule(scenario):
     brief = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).brief
     campaign = db.run(

@@ -31,6 +31,7 @@ def discussions(draw):
     return contributions
 
 
+@pytest.mark.variation
 @given(discussions(), st.sampled_from(SharingMode))
 def test_member_reads_only_own_and_shared_contributions(contributions, mode):
     by_id = {item.id: item for item in contributions}

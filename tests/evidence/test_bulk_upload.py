@@ -68,6 +68,7 @@ def submit_form(client, path, **changes):
 # --- what the brief describes ---------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_exhibit_takes_its_number_from_the_brief_and_cannot_reuse_one(scenario, files):
     compose(scenario)
     assert missing_numbers(scenario) == [1, 2, 3, 4]
@@ -88,6 +89,7 @@ def test_exhibit_file_must_match_the_expected_digest(scenario, files):
     assert add(scenario, files, data=b"the capture", sha256=digest_bytes(b"the capture")).number == 1
 
 
+@pytest.mark.variation
 def test_abandoned_letter_has_no_missing_exhibits(scenario):
     letter = compose(scenario)
     db.run(drafting.mark_letter_abandoned, scenario.staff, letter_id=letter.id)
@@ -97,6 +99,7 @@ def test_abandoned_letter_has_no_missing_exhibits(scenario):
 # --- the page -------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_bulk_upload_takes_details_from_the_brief_and_returns_to_the_draft(app):
     scenario = make_works_scenario()
     letter = compose(scenario)
@@ -123,6 +126,7 @@ def test_bulk_upload_takes_details_from_the_brief_and_returns_to_the_draft(app):
     assert (last.number, last.title) == (4, dict(brief_last.title))
 
 
+@pytest.mark.variation
 def test_bulk_upload_saves_valid_rows_and_reports_invalid_ones(app):
     scenario = make_works_scenario()
     compose(scenario)
@@ -170,6 +174,7 @@ def test_bulk_upload_without_a_brief_ignores_empty_rows(app):
     assert [exhibit.number for exhibit in load_exhibits(scenario)] == [1, 2]
 
 
+@pytest.mark.variation
 def test_bulk_upload_page_is_forbidden_to_members(app):
     scenario = make_works_scenario()
     assert (

@@ -44,6 +44,7 @@ def test_unprintable_or_overlong_text_is_rejected_on_entry(scenario, files):
     assert load(scenario) == (exhibit,)
 
 
+@pytest.mark.variation
 def test_stored_exhibit_with_unprintable_text_can_be_corrected(scenario, files):
     exhibit = add(scenario, files, url="https://product.example/1", product="Reel 2")
     legacy_update = sa.text("""UPDATE exhibit SET title = '{"en": "𠀀"}', prompt = '𠀀'""")
@@ -81,6 +82,7 @@ def test_adding_an_exhibit_again_can_only_narrow_its_audience(scenario, files):
     assert add(scenario, files).addressee_only
 
 
+@pytest.mark.variation
 def test_removed_exhibit_is_not_reported_missing_and_brief_allows_number_gaps(scenario, files):
     brief = compose(scenario).brief
     db.run(evidence.remove_exhibit, scenario.staff, exhibit_id=add(scenario, files).id)
@@ -103,6 +105,7 @@ def test_old_tab_cannot_undo_a_later_edit(app, scenario, files):
     assert load(scenario)[0].addressee_only
 
 
+@pytest.mark.variation
 def test_staff_edit_and_remove_an_exhibit_on_its_page(app, scenario, files):
     exhibit = add(scenario, files, title={"en": "A clip", "fr": "Un extrait"}, prompt="one\ntwo")
     client, path = client_with_new_seat(app, scenario.staff), f"/exhibits/{exhibit.id}/edit"

@@ -117,6 +117,7 @@ def test_invalid_or_excess_offer_is_rejected(case, monkeypatch):
         offer(case)
 
 
+@pytest.mark.variation
 def test_company_that_declined_cannot_offer_until_it_signs(case):
     case.open()
     case.scenario.sign(1, "decline", reason="Not now.")
@@ -127,6 +128,7 @@ def test_company_that_declined_cannot_offer_until_it_signs(case):
     assert [one.id for one in read(case, offers.list_offers, case.staff)] == [offer_id]
 
 
+@pytest.mark.variation
 def test_declining_is_final_and_releases_the_file(case):
     offer_id = offer(case)
     with pytest.raises(Forbidden):
@@ -138,6 +140,7 @@ def test_declining_is_final_and_releases_the_file(case):
         accept(case, offer_id)
 
 
+@pytest.mark.variation
 def test_merge_transfers_offers(case):
     offer(case)
     ids = {"kept_id": case.scenario.member_ids[2], "twin_id": case.scenario.member_ids[1]}
@@ -164,6 +167,7 @@ def test_exhibit_follows_the_companys_answer(case):
         assert list_showing_editions(*case.build_record()) == expected
 
 
+@pytest.mark.variation
 def test_exhibit_is_hidden_if_only_another_company_still_lists_the_work(case):
     accept(case, offer(case))
     owner = case.scenario.member_ids[1]
@@ -223,6 +227,7 @@ def test_title_known_only_from_evidence_follows_naming_in_other_exhibits(case_wi
     assert case.list_questions() == []
 
 
+@pytest.mark.variation
 def test_text_with_an_offered_title_is_reported_at_each_step_and_not_issued(case_without_lists):
     case, scenario = case_without_lists, case_without_lists.scenario
     offer(case, work=OFFERED)
@@ -279,6 +284,7 @@ def test_supplement_in_layout_8_shows_only_the_titles_that_its_letter_shows(case
     assert ("Harbour Lights" in case.project(), OFFERED in case.project()) == (True, False)
 
 
+@pytest.mark.variation
 def test_without_works_lists_exhibit_follows_naming(case_without_lists):
     case = case_without_lists
     accept(case, offer(case, member=0))
@@ -339,6 +345,7 @@ def test_company_offers_through_its_link_and_staff_accept(case):
         ]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("listing", "choice"), [("addressee", None), ("public", Publication.letter)])
 def test_warning_covers_the_whole_exhibit_if_only_the_public_edition_omits_it(case, listing, choice):
     accept(case, offer(case, prompt=f"A scene from “{WORK}”"))
@@ -349,6 +356,7 @@ def test_warning_covers_the_whole_exhibit_if_only_the_public_edition_omits_it(ca
     assert "public edition omits the title, description, image and URL of exhibit 5" in warning
 
 
+@pytest.mark.variation
 def test_officer_is_told_of_exhibits_that_changed_during_signing(case):
     case.vote()
     accept(case, offer(case))

@@ -68,6 +68,7 @@ def test_concurrent_puts_of_the_same_file_all_succeed(files):
 # --- exhibits -------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_exhibits_are_numbered_in_order_logged_and_cannot_be_renumbered(scenario, files):
     first = add(scenario, files)
     second = add(
@@ -115,6 +116,7 @@ def test_participants_can_read_exhibits_and_only_staff_can_add_them(scenario, fi
         add(scenario, files, act=scenario.one)
 
 
+@pytest.mark.variation
 def test_concurrently_added_exhibits_get_distinct_numbers(scenario, files):
     barrier = threading.Barrier(6)
     errors = []

@@ -52,6 +52,7 @@ def test_google_notice_lists_each_work_followed_by_its_urls():
     ]
 
 
+@pytest.mark.variation
 @given(st.lists(st.integers(1, 12), min_size=1, max_size=6), st.integers(120, 400))
 def test_long_google_notice_is_split_between_urls(counts, max_bytes):
     infringed = [
@@ -202,6 +203,7 @@ def test_takedown_notice_reports_an_error_for_each_unusable_title(database, file
     )  # the owner may disclose it
 
 
+@pytest.mark.variation
 def test_takedown_notice_rejects_works_that_are_disclaimed_or_owned_by_others(database, files):
     """This covers duplicate rows of the work, whether staff or the member itself decided the claim."""
     scenario = make_works_scenario()
@@ -234,6 +236,7 @@ def test_takedown_notice_rejects_works_that_are_disclaimed_or_owned_by_others(da
     assert "塩の道" in build_notice(scenario, scenario.one, submission.id, {exhibit.id: "4"})
 
 
+@pytest.mark.variation
 def test_takedown_notice_for_another_members_submission_is_not_found(database, files):
     scenario = make_works_scenario()
     submission = scenario.submit_works(scenario.one, SALT)
@@ -286,6 +289,7 @@ def test_takedown_page_prefills_titles_and_offers_google_and_lumen_files(app, fi
         assert "“知らない題” is not in the works list" in text_of(page(rejected.text))
 
 
+@pytest.mark.variation
 def test_takedown_page_explains_that_an_exhibit_url_is_required(app, files):
     scenario = make_works_scenario()
     submission = scenario.submit_works(scenario.one, SALT)

@@ -21,6 +21,7 @@ def generate_request(number: int) -> tuple[Draft, RawRequest]:
     return draft, serialize_request(draft, rng)
 
 
+@pytest.mark.variation
 def test_fuzzed_requests_are_reproducible_varied_and_valid_http():
     mutations = Counter()
     for number in range(200):

@@ -92,11 +92,13 @@ def test_control_characters_are_removed_from_upload_file_names():
     assert get_upload_name(upload) == "ab.png"
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("url", ["http://[::1", "http://[", "//[a", "https://a℀b.example/"])
 def test_page_loads_despite_a_malformed_referer_header(portal_app, url):
     assert portal_app.test_client().get("/sign-in", headers={"Referer": url}).status_code == 200
 
 
+@pytest.mark.variation
 def test_api_rejects_deeply_nested_or_oversized_json(portal_app):
     response = portal_app.test_client().post(
         "/api/v1/verify", data=DEEPLY_NESTED, content_type="application/json"
@@ -114,6 +116,7 @@ def _get_csrf_token(client) -> str:
     return match[1]
 
 
+@pytest.mark.variation
 def test_file_sent_for_a_text_field_is_rejected(portal_app):
     client = portal_app.test_client()
     fields = {
@@ -124,6 +127,7 @@ def test_file_sent_for_a_text_field_is_rejected(portal_app):
     assert client.post("/sign-in", data=fields).status_code == 422
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("text", [DEEPLY_NESTED, "7", '["email"]', '{"email": 7, "password": {}}'])
 def test_json_body_sent_to_a_form_is_rejected(portal_app, text):
     client = portal_app.test_client()

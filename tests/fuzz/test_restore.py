@@ -10,7 +10,7 @@ from portal.core.actor import Actor
 from portal.identity import service as identity
 from tests.fuzz.restore import create_restore_point
 
-pytestmark = pytest.mark.both_databases
+pytestmark = [pytest.mark.variation, pytest.mark.both_databases]
 
 
 def test_restore_point_detects_and_undoes_writes(database: db.Database, staff: Actor) -> None:

@@ -3,6 +3,7 @@
 import io
 import re
 
+import pytest
 import sqlalchemy as sa
 
 from portal import db
@@ -46,6 +47,7 @@ def assert_no_english(text: str, *allowed: str) -> None:
     assert not re.search("[a-z]{3,}", text), text
 
 
+@pytest.mark.variation
 def test_member_import_errors_name_row_and_column_in_japanese(app):
     client = japanese_client(app, create_administrator())
     table = "name_ja,name_kana,category,議決権\n架空映像,カクウ,animation,0\n"
@@ -67,6 +69,7 @@ def test_bulk_invitation_preview_shows_errors_in_japanese(app):
     assert_no_english(text, "name@company.example", "no address@")
 
 
+@pytest.mark.variation
 def test_japanese_campaign_form_errors_hide_internal_field_names(app):
     client = japanese_client(app, create_administrator())
     response = submit(client, "/campaigns/new", addressee_en="Fable", order_rule="gojuon")
@@ -92,6 +95,7 @@ def test_work_entry_form_errors_are_in_japanese(app):
     assert_no_english(read_alert_text(response), "ISBN", "soon")
 
 
+@pytest.mark.variation
 def test_validation_error_page_shows_japanese_field_label(app, monkeypatch):
     """This page is used when there is no form in which to show the error."""
     scenario = make_works_scenario()

@@ -24,6 +24,7 @@ def strip_whitespace(text: str) -> str:
     return "".join(text.split())
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("guide", "language"), GUIDE_VERSIONS)
 def test_guide_builds_with_alternative_texts_and_is_current_at_release(guide, language):
     built = guide_builder.build_guide(guide, language)
@@ -72,6 +73,7 @@ def test_guide_pdf_identifier_changes_with_text_or_screenshot(monkeypatch):
     )
 
 
+@pytest.mark.variation
 def test_guide_pdf_build_is_reproducible():
     assert guide_builder.build_guide("staff", "ja") == guide_builder.build_guide("staff", "ja")
 

@@ -181,6 +181,7 @@ def test_roles_help_page_shows_that_only_signers_answer_for_company(app):
 # --- Pages ---
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_help_and_glossary_pages_are_public(app, language):
     client = app.test_client()
@@ -198,6 +199,7 @@ def test_help_and_glossary_pages_are_public(app, language):
     }
 
 
+@pytest.mark.variation
 def test_guide_pdfs_are_served_in_both_languages(app):
     for guide in ("member", "staff"):
         for language in ("en", "ja"):

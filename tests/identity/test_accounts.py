@@ -68,6 +68,7 @@ def request_email_change(browser, email=OTHER) -> str:
 # --- email address change -------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("7.5.1")
 def test_email_change_is_confirmed_by_link_and_notifies_old_address(app, browser):
     other_browser = Browser(app)
@@ -92,6 +93,7 @@ def test_email_change_is_confirmed_by_link_and_notifies_old_address(app, browser
     assert person.email == OTHER
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("reset")
 def test_only_newest_email_change_link_works_and_only_once(app, browser):
     older = request_email_change(browser)
@@ -101,6 +103,7 @@ def test_only_newest_email_change_link_works_and_only_once(app, browser):
     browser.get(newer, 404)
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("reset")
 def test_email_change_link_works_only_for_signed_in_requester(app, browser):
     link = request_email_change(browser)
@@ -113,6 +116,7 @@ def test_email_change_link_works_only_for_signed_in_requester(app, browser):
     assert db.read(lambda s, _a: identity.find_person(s, EMAIL), make_system_actor()) is not None
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("reset")
 @pytest.mark.parametrize("method", ["get", "head"])
 def test_mail_scanner_request_does_not_consume_email_change_link(browser, method):
@@ -121,6 +125,7 @@ def test_mail_scanner_request_does_not_consume_email_change_link(browser, method
     browser.post(link)
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("reset")
 def test_email_change_link_expires(browser, user):
     token = request_email_change(browser).rpartition("/")[2]
@@ -137,6 +142,7 @@ def test_email_change_link_expires(browser, user):
                 db.read(identity.read_pending_email, act, token=token)
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("reset")
 def test_email_change_does_not_reveal_that_address_has_account(app, browser):
     """The page is identical. Only the owner of the mailbox is notified."""
@@ -163,6 +169,7 @@ def test_email_change_is_rejected_if_address_was_taken_meanwhile(app, browser):
     assert db.read(lambda s, _a: identity.find_person(s, EMAIL), make_system_actor()) is not None
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("reset")
 def test_email_change_invalidates_reset_link_sent_to_old_address(app, browser):
     old = request_reset_link(Browser(app), EMAIL)
@@ -185,6 +192,7 @@ def test_change_to_invalid_or_current_email_address_sends_no_email(browser, bad)
     assert list_identity_mails() == []
 
 
+@pytest.mark.variation
 def test_email_change_is_rate_limited_and_requires_step_up(user):
     for number in range(5):
         db.run(
@@ -207,6 +215,7 @@ def test_email_change_is_rate_limited_and_requires_step_up(user):
 # --- account notifications ---------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_sign_in_from_new_ip_or_browser_sends_notification(app, user):
     def sign_in_from(address, agent):
         browser = Browser(app)
@@ -227,6 +236,7 @@ def test_sign_in_from_new_ip_or_browser_sends_notification(app, user):
     assert "203.0.113.9" in texts[0]
 
 
+@pytest.mark.variation
 def test_password_change_sends_notification(browser):
     browser.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD)
     (mail,) = list_identity_mails("password_changed")
@@ -234,6 +244,7 @@ def test_password_change_sends_notification(browser):
     assert "using an emailed link" not in mail.text
 
 
+@pytest.mark.variation
 def test_user_is_notified_when_seat_is_added_changed_or_ended(user):
     member = make_member("b", "Kaze Ltd.", "", "")
     boss = make_account("boss@alliance.example", "Boss")
@@ -303,6 +314,7 @@ def test_invitation_does_not_reveal_existing_account_to_manager(user, tmp_path):
     assert not any(invitation["has_account"] for invitation in views)
 
 
+@pytest.mark.variation
 def test_invitation_page_asks_existing_user_to_sign_in(user, tmp_path):
     app = small_app(tmp_path)
     token = db.run(members.create_first_administrator, make_system_actor(), email=EMAIL, name="Aya")
@@ -310,6 +322,7 @@ def test_invitation_page_asks_existing_user_to_sign_in(user, tmp_path):
     assert "Sign in to accept" in Browser(app).get(f"/invitation/{token}")
 
 
+@pytest.mark.variation
 def test_disabling_account_invalidates_email_change_link(app, browser, user):
     link = request_email_change(browser)
     db.run(identity.disable_account, make_system_actor(), person_id=user.id)
@@ -319,6 +332,7 @@ def test_disabling_account_invalidates_email_change_link(app, browser, user):
     new_browser.get(link, 404)
 
 
+@pytest.mark.variation
 def test_repeated_reset_job_sends_one_email(app, user):
     identity.request_password_reset(make_actor(person_id=None), email=EMAIL)
     payload = db.read(

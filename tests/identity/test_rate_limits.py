@@ -52,6 +52,7 @@ def test_rate_limit_allows_free_attempts_then_doubles_delay(database):
     assert attempt(AT + timedelta(seconds=3))
 
 
+@pytest.mark.variation
 def test_rejected_attempts_do_not_extend_delay(database):
     for _ in range(3):
         attempt()
@@ -91,6 +92,7 @@ def test_refund_without_an_attempt_grants_no_extra_attempts(database):
     assert [attempt(limit=wide) for _ in range(3)] == [True, True, False]
 
 
+@pytest.mark.variation
 def test_signing_in_to_own_account_does_not_refund_failed_guesses(database):
     """A successful sign-in refunds only its own attempt."""
     wide = RateLimit("wide", ("x",), free=3)
@@ -116,6 +118,7 @@ def test_signing_in_to_own_account_does_not_refund_failed_guesses(database):
     assert failed_guesses == 3
 
 
+@pytest.mark.variation
 def test_concurrent_attempts_cannot_exceed_rate_limit(database):
     barrier = threading.Barrier(8)
     results = []
@@ -212,6 +215,7 @@ def test_exhausted_limit_in_one_subnet_does_not_block_another(database, name):
     assert attempt_named_limit(name, "192.0.2.7", later, known=True, **parts, session="mine") is None
 
 
+@pytest.mark.variation
 def test_second_step_attempts_from_unknown_networks_share_account_limit(database):
     """An IPv6 /32 has more subnets than there are six-digit codes. Networks used before are exempt."""
     waits = [
@@ -223,6 +227,7 @@ def test_second_step_attempts_from_unknown_networks_share_account_limit(database
     assert attempt_named_limit("second-step", "192.0.2.7", account="other") is None
 
 
+@pytest.mark.variation
 def test_subnets_of_one_ipv6_site_share_sign_in_limit(database):
     """A /48 has 65,536 subnets, which would otherwise get five attempts each."""
     waits = [
@@ -233,6 +238,7 @@ def test_subnets_of_one_ipv6_site_share_sign_in_limit(database):
     assert all(waits[50:])
 
 
+@pytest.mark.variation
 def test_many_users_behind_one_ip_address_can_sign_in(database):
     """Thirty users sign in within a minute, and three of them mistype their password once."""
     for number in range(30):
@@ -245,6 +251,7 @@ def test_many_users_behind_one_ip_address_can_sign_in(database):
     assert attempt_named_limit("sign-in", account="30@mizuki.example") is None
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("setback", [timedelta(seconds=30), timedelta(minutes=20), timedelta(days=400)])
 def test_setting_clock_back_does_not_extend_lockout(database, setback):
     for number in range(60):

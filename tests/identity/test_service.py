@@ -72,6 +72,7 @@ def test_invalid_account_is_rejected_with_field_error(database, values, field):
     assert [problem.where for problem in caught.value.problems] == [field]
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_sign_in_creates_session_that_loads_only_by_token(database):
     person = make_person()
@@ -84,6 +85,7 @@ def test_sign_in_creates_session_that_loads_only_by_token(database):
     assert stored.address == "192.0.2.7"
 
 
+@pytest.mark.variation
 def test_all_failed_sign_ins_give_same_error_message(database):
     make_person()
     person = make_person("off@mizuki.example")
@@ -107,6 +109,7 @@ def test_all_failed_sign_ins_give_same_error_message(database):
     assert len(messages) == 1
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("email", ["aya@mizuki.example", "nobody@mizuki.example"])
 @pytest.mark.both_databases
 def test_password_guessing_is_rate_limited_for_known_and_unknown_accounts(database, email):
@@ -120,6 +123,7 @@ def test_password_guessing_is_rate_limited_for_known_and_unknown_accounts(databa
         sign_in(email=email, password=PASSWORD)
 
 
+@pytest.mark.variation
 def test_failed_sign_ins_from_another_ip_do_not_lock_out_user(database):
     make_person()
     for _ in range(5):
@@ -130,6 +134,7 @@ def test_failed_sign_ins_from_another_ip_do_not_lock_out_user(database):
     assert sign_in(address="192.0.2.7")
 
 
+@pytest.mark.variation
 def test_failed_sign_ins_to_many_accounts_from_one_ip_are_rate_limited(database, monkeypatch):
     monkeypatch.setattr(passwords, "verify_password", lambda *_: False)
     for number in range(50):
@@ -139,6 +144,7 @@ def test_failed_sign_ins_to_many_accounts_from_one_ip_are_rate_limited(database,
         sign_in(email="one-more@mizuki.example", password="wrong")
 
 
+@pytest.mark.variation
 def test_successful_sign_in_resets_failure_count(database):
     make_person()
     for _ in range(3):
@@ -148,6 +154,7 @@ def test_successful_sign_in_resets_failure_count(database):
         sign_in()
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_session_expires_when_idle_and_after_twelve_hours(database):
     make_person()
@@ -162,6 +169,7 @@ def test_session_expires_when_idle_and_after_twelve_hours(database):
     assert load_session(token, AT + timedelta(hours=12, minutes=1)) is None
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_session_last_seen_is_updated_at_most_once_a_minute(database):
     make_person()
@@ -178,6 +186,7 @@ def test_session_last_seen_is_updated_at_most_once_a_minute(database):
     assert get_last_seen() == AT + timedelta(seconds=60)
 
 
+@pytest.mark.variation
 def test_sign_out_invalidates_session_token(database):
     person = make_person()
     grant = sign_in()
@@ -189,6 +198,7 @@ def test_sign_out_invalidates_session_token(database):
     assert load_session(token, AT + timedelta(minutes=5)) is None
 
 
+@pytest.mark.variation
 def test_session_of_disabled_user_is_invalid_immediately(database):
     person = make_person()
     token = sign_in().token
@@ -206,6 +216,7 @@ def get_current_proof(token, act, permission=Permission.signoff_place, about="sh
     return db.read(identity.get_current_proof, act, token=token, permission=permission, about=about)
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("7.5.3")
 def test_step_up_proof_covers_one_action_and_object_for_five_minutes(database):
     person = make_person()
@@ -241,6 +252,7 @@ def test_step_up_invalidates_previous_session_token(database):
         step_up(old_token, actor_for(person))
 
 
+@pytest.mark.variation
 def test_step_up_password_guessing_is_rate_limited(database):
     person = make_person()
     token = sign_in().token
@@ -265,6 +277,7 @@ def test_password_change_ends_all_other_sessions(database):
     assert sign_in(password=new)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("old", "new", "field"),
     [
@@ -326,6 +339,7 @@ def test_sign_in_fails_if_password_changes_during_verification(database, monkeyp
         sign_in()
 
 
+@pytest.mark.variation
 def test_account_creation_and_sign_in_are_logged_without_email_address(database):
     from portal.audit import log
 

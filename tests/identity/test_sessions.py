@@ -180,6 +180,7 @@ def test_browser_that_rotated_session_token_stays_signed_in(scenario, event):
     scenario.browser.get("/")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("roles_stay", [True, False])
 def test_editing_seat_ends_session_only_if_roles_change(scenario, roles_stay):
     roles = [Role.administrator, Role.case_manager, Role.counsel] if roles_stay else [Role.counsel]
@@ -198,6 +199,7 @@ def test_changing_roles_ends_session_that_chose_the_seat(scenario):
 # --- the cookie -----------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("3.3.1", "3.3.2", "3.3.3", "3.3.4", "7.2.2", "7.2.3")
 def test_https_session_cookie_has_host_prefix_and_secure_attributes(database, tmp_path):
     make_account()
@@ -223,6 +225,7 @@ def test_https_session_cookie_has_host_prefix_and_secure_attributes(database, tm
     assert parts == {"Secure", "HttpOnly", "Path=/", "SameSite=Lax"}
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("session")
 def test_local_and_https_session_cookie_names_are_not_interchangeable(database, tmp_path):
     """Another site on the same host, or one without HTTPS, could set the unprefixed cookie."""
@@ -242,6 +245,7 @@ def test_local_and_https_session_cookie_names_are_not_interchangeable(database, 
     assert local_client.get("/account").status_code == 303
 
 
+@pytest.mark.variation
 def test_local_development_session_cookie_has_no_host_prefix(scenario):
     browser = Browser(scenario.app)
     browser.sign_in(EMAIL, PASSWORD)
@@ -250,6 +254,7 @@ def test_local_development_session_cookie_has_no_host_prefix(scenario):
     assert browser.client.get_cookie("rensho").http_only
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("7.2.3")
 def test_session_tokens_are_unique_long_and_not_stored_in_plain_text(scenario):
     tokens = {
@@ -308,12 +313,14 @@ def test_request_started_before_token_rotation_does_not_restore_old_cookie(scena
     scenario.browser.get("/account")
 
 
+@pytest.mark.variation
 def test_htmx_request_with_just_rotated_token_gets_204(scenario):
     stale_tab = scenario.copy()
     _step_up(scenario)
     assert stale_tab.client.get("/account", headers={"HX-Request": "true"}).status_code == 204
 
 
+@pytest.mark.variation
 def test_form_with_just_rotated_token_gets_409_and_is_not_applied(scenario):
     other = scenario.copy()
     token = other.token("/account")
@@ -324,6 +331,7 @@ def test_form_with_just_rotated_token_gets_409_and_is_not_applied(scenario):
     assert db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))[0].person_name != "X"
 
 
+@pytest.mark.variation
 def test_grace_period_for_rotated_token_ends_after_one_minute(scenario):
     copied = scenario.copy()
     _step_up(scenario)
@@ -354,6 +362,7 @@ def test_only_one_concurrent_session_rotation_succeeds(database):
 # --- idling, listing, revoking, purging ------------------------------------------------------------
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("7.3.1")
 def test_polling_request_does_not_reset_idle_timer(scenario):
     last_seen = datetime.now(UTC) - timedelta(minutes=20)
@@ -366,6 +375,7 @@ def test_polling_request_does_not_reset_idle_timer(scenario):
     assert db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))[0].last_seen_at > last_seen
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("7.5.2")
 def test_revoking_another_session_requires_step_up(scenario):
     other = Browser(scenario.app)
@@ -389,6 +399,7 @@ def test_revoking_another_session_requires_step_up(scenario):
     ] == [first.id]
 
 
+@pytest.mark.variation
 def test_session_list_shows_browser_ip_address_and_factors(scenario):
     edge = "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Safari/537.36 Edg/140.0"
     other = Browser(scenario.app)
@@ -400,6 +411,7 @@ def test_session_list_shows_browser_ip_address_and_factors(scenario):
     assert "Password" in page
 
 
+@pytest.mark.variation
 def test_revoked_sessions_are_purged_after_thirty_days(scenario):
     _step_up(scenario)
     _update_session(scenario, revoked_at=datetime.now(UTC))
@@ -420,6 +432,7 @@ def test_revoked_sessions_are_purged_after_thirty_days(scenario):
     assert (count(SignInSession), count(StepUp)) == (0, 0)
 
 
+@pytest.mark.variation
 def test_active_session_is_not_purged(scenario):
     db.run(purge.purge_expired_data, system_actor(datetime.now(UTC) + timedelta(days=29)))
     scenario.browser.get("/account")
@@ -428,6 +441,7 @@ def test_active_session_is_not_purged(scenario):
 # --- administrators -------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_administrator_signs_out_disables_and_enables_account(scenario):
     admin = Browser(scenario.app)
     admin.sign_in("boss@alliance.example", PASSWORD)
@@ -448,6 +462,7 @@ def test_administrator_signs_out_disables_and_enables_account(scenario):
     assert admin.client.get("/people/" + "0" * 32).status_code == 404
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("session")
 def test_user_page_offers_factor_reset_only_if_the_user_has_a_second_factor(scenario):
     admin = Browser(scenario.app)
@@ -470,6 +485,7 @@ def test_only_administrators_manage_accounts_and_cannot_disable_their_own(scenar
         db.run(members.disable_person, scenario.act, person_id=scenario.admin.id)
 
 
+@pytest.mark.variation
 def test_last_enabled_administrator_cannot_be_disabled_or_removed(scenario):
     from portal.core.errors import Conflict
 
@@ -502,6 +518,7 @@ def test_administrators_disabling_each_other_concurrently_leaves_one(scenario):
     assert sorted(outcomes) == ["done", "refused"]
 
 
+@pytest.mark.variation
 def test_seats_of_disabled_user_are_listed_but_inactive(scenario):
     assert len(db.read(lambda s, _a: members.list_active_seats(s, None), make_system_actor())) == 2
     db.run(members.disable_person, scenario.act, person_id=scenario.user.id)
@@ -533,6 +550,7 @@ def list_event_kinds(person) -> list[str]:
     return [event.kind.value for event in db.read(identity.account_events, make_actor(person_id=person.id))]
 
 
+@pytest.mark.variation
 def test_user_sees_own_account_events(scenario):
     anonymous = Browser(scenario.app)
     anonymous.post("/sign-in", 422, email=EMAIL.upper(), password="wrong")
@@ -544,6 +562,7 @@ def test_user_sees_own_account_events(scenario):
     assert "Another authorised user" in page
 
 
+@pytest.mark.variation
 def test_account_events_exclude_other_users_events(scenario):
     assert list_event_kinds(scenario.admin) == ["seat_given"]
 

@@ -15,6 +15,8 @@ from portal.worker import make_worker
 from tests.signoffs.conftest import make_scenario
 from tests.support.scenarios.voting_site import site
 
+pytestmark = pytest.mark.variation
+
 __all__ = ["make_scenario", "site"]
 
 

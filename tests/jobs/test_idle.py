@@ -185,6 +185,7 @@ def test_drain_repeats_a_periodic_job_while_the_job_reports_progress(database):
     assert remaining == []
 
 
+@pytest.mark.variation
 def test_drain_sends_more_email_than_fits_in_one_batch(worker: Worker):
     act = system_actor(datetime.now(UTC))
     for _ in range(delivery.MIN_BATCH_SIZE * 2 + 1):

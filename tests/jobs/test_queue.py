@@ -85,6 +85,7 @@ def test_a_heartbeat_keeps_the_lease(database):
     assert claim("b", AT + timedelta(seconds=111)) is not None
 
 
+@pytest.mark.variation
 def test_failed_job_is_retried_after_a_delay_until_the_attempt_limit(database):
     enqueue()
     at = AT
@@ -103,6 +104,7 @@ def test_job_retry_delay_is_bounded(attempts):
     assert timedelta(seconds=1) <= queue.get_retry_delay(attempts) <= 1.5 * queue.MAX_RETRY_DELAY
 
 
+@pytest.mark.variation
 def test_two_workers_never_get_the_same_job(database):
     for number in range(12):
         enqueue(f"job:{number}")
@@ -135,6 +137,7 @@ def test_periodic_slot_is_claimed_by_only_one_worker(database):
     assert claim_slot("a", AT) is None
 
 
+@pytest.mark.variation
 def test_finished_periodic_slots_are_deleted_when_old(database):
     from sqlalchemy import func, select
 

@@ -37,6 +37,7 @@ def test_job_handler_receives_the_system_actor_and_the_payload(database):
     assert (act.at, payload) == (AT, {"issue": "x"})
 
 
+@pytest.mark.variation
 def test_a_failing_job_does_not_stop_the_others(database):
     done = []
 
@@ -87,6 +88,7 @@ def test_periodic_job_runs_once_per_slot_across_all_workers(database):
     assert run_times == [AT, AT + timedelta(seconds=2), AT + timedelta(seconds=4)]
 
 
+@pytest.mark.variation
 def test_failing_periodic_job_runs_again_in_the_next_slot(database):
     calls = []
 

@@ -67,6 +67,7 @@ def seal_and_verify(pdf, projection, schedule):
     )
 
 
+@pytest.mark.variation
 def test_letter_with_images_verifies_from_the_file_alone():
     projection, schedule = make_projection_with_images()
     pdf = render_letter_pdf(projection, schedule, map(read_image, (LOGO, STILL)))
@@ -74,6 +75,7 @@ def test_letter_with_images_verifies_from_the_file_alone():
     assert verdict.genuine, [(step.name, str(step.sentence)) for step in verdict.steps]
 
 
+@pytest.mark.variation
 def test_image_that_differs_from_the_record_fails_verification():
     projection, schedule = make_projection_with_images()
     pdf = render_letter_pdf(projection, schedule, map(read_image, (LOGO, STILL)))
@@ -110,6 +112,7 @@ def test_administrator_can_upload_and_remove_the_logo(app):
     assert client_with_new_seat(app, scenario.one).get(path).status_code == 403
 
 
+@pytest.mark.variation
 def test_exhibit_image_comes_from_its_own_file_or_an_uploaded_still(app):
     scenario = make_works_scenario()
     staff, path = client_with_new_seat(app, scenario.staff), f"/campaigns/{scenario.campaign_id}/exhibits/new"
@@ -136,6 +139,7 @@ def test_exhibit_image_comes_from_its_own_file_or_an_uploaded_still(app):
     assert [exhibit.picture and exhibit.picture["width"] for exhibit in exhibits] == [300, None, None, 60]
 
 
+@pytest.mark.variation
 def test_letter_verifies_although_its_banner_hides_the_logo():
     banner = resize_to_png(make_image(colour="green"), (100, 100))
     projection, schedule = make_projection_with_images(banner=describe_image(banner), stamp=None)
@@ -143,6 +147,7 @@ def test_letter_verifies_although_its_banner_hides_the_logo():
     assert seal_and_verify(pdf, projection, schedule).genuine
 
 
+@pytest.mark.variation
 def test_paper_follows_the_setting_then_the_country_then_the_time_zone(app):
     admin = replace(build_scenario().staff, roles=frozenset({Role.administrator}))
     details = {"names": {"en": "Guild"}, "code": "GU", "address": {}, "contact": "a@guild.example"}
@@ -157,6 +162,7 @@ def test_paper_follows_the_setting_then_the_country_then_the_time_zone(app):
         assert db.fetch(get_paper) == paper, settings
 
 
+@pytest.mark.variation
 def test_letterhead_settings_are_frozen_with_the_round(app):
     scenario, path = build_scenario(), "/association/letterhead"
     person = db.run(

@@ -40,6 +40,7 @@ def test_globally_routable_ip_is_public(address: str) -> None:
     assert http_client.is_public_ip(address)
 
 
+@pytest.mark.variation
 @given(
     st.ip_addresses(v=4, network="10.0.0.0/8")
     | st.ip_addresses(v=4, network="127.0.0.0/8")

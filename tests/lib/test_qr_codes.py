@@ -7,6 +7,8 @@ import segno
 
 from portal.lib.qr_codes import build_qr_matrix
 
+pytestmark = pytest.mark.variation
+
 
 def assert_equals_segno(text: str) -> int:
     """Compare the two symbols, and return the mask."""

@@ -48,6 +48,7 @@ def test_factor_reset_ends_sessions_and_allows_password_sign_in(signatory):
         db.run(members.reset_person_factors, act, person_id=signatory.id)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("role", [Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.manager])
 def test_only_administrator_can_reset_second_factors(signatory, role):
     with pytest.raises(Forbidden):

@@ -124,6 +124,7 @@ def test_category_and_associations_first_orders_sort_groups_by_reading():
     assert sort_members([music, film, guild], "associations_first") == (guild, music, film)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("rule", list(OrderRule))
 @given(
     data=st.lists(
@@ -139,6 +140,7 @@ def test_sorting_arbitrary_names_keeps_all_members_and_is_idempotent(rule, data)
     assert sort_members(ordered, rule) == ordered
 
 
+@pytest.mark.variation
 @given(
     st.lists(st.text("アイウカガキギサザタダツッハバパヤャンーあいが", min_size=1, max_size=6), max_size=8),
     st.randoms(),
@@ -157,6 +159,7 @@ def test_member_sort_is_stable():
     assert sort_members([second, first], "gojuon") == (second, first)
 
 
+@pytest.mark.variation
 @given(st.text())
 def test_katakana_and_latin_folding_are_idempotent(text):
     assert to_katakana(to_katakana(text)) == to_katakana(text)

@@ -32,6 +32,7 @@ def process(data):
     return vars(bounces.process_bounces(system_actor(AT + timedelta(hours=1)), data))
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("header", ["<{id}@alliance.example>", "<none@elsewhere.example>", ""])
 def test_bounce_is_matched_by_message_id_or_recipient(database, inbox, header):
     other = send_message("other", "b@mizuki.example")
@@ -64,6 +65,7 @@ def test_bounce_report_is_processed_once_even_if_mailbox_alters_it(database, inb
     assert process(make_report("<another@amazonses.example>"))["marked"] == 1
 
 
+@pytest.mark.variation
 def test_bounce_report_matches_only_earlier_message(database, inbox):
     send_message("first")
     enqueue_mail("second")
@@ -75,12 +77,14 @@ def test_bounce_report_matches_only_earlier_message(database, inbox):
     assert list_states() == ["bounced", "sent"]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("date", ["soon", "Fri, 31 Dec 9999 23:59:59 -2300", "20 Nov 2099 09:00 -0000"])
 def test_bounce_report_with_unusable_date_is_treated_as_current(database, inbox, date):
     send_message()
     assert process(f"Date: {date}\n".encode() + make_report())["marked"] == 1
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("content_type", ["text/rfc822-headers", "message/rfc822", "message/global"])
 def test_bounce_is_matched_by_custom_header_if_message_id_was_replaced(database, inbox, content_type):
     first = send_message("first")
@@ -119,6 +123,7 @@ def test_internationalized_bounce_report_is_parsed(encoding, encode, newline):
     )
 
 
+@pytest.mark.variation
 def test_every_bounce_report_in_mbox_is_processed(database, inbox):
     first, second = send_message("a", "a@mizuki.example"), send_message("b", "b@mizuki.example")
     mailbox = b"".join(
@@ -133,6 +138,7 @@ def test_every_bounce_report_in_mbox_is_processed(database, inbox):
     assert process(mailbox) == {"reports": 3, "marked": 2, "known": 0, "unknown": 1, "not_understood": 0}
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("action", ["delayed", "delivered", "relayed", "expanded", ""])
 def test_delivery_report_other_than_failure_is_ignored(database, inbox, action):
     row = send_message()
@@ -140,6 +146,7 @@ def test_delivery_report_other_than_failure_is_ignored(database, inbox, action):
     assert list_message_rows()[0].state is MessageState.sent
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("bounce")
 @pytest.mark.parametrize(
     "data",
@@ -181,6 +188,7 @@ def test_bounce_processing_enforces_size_limits_and_system_actor(database, inbox
         db.run(bounces.mark_bounced, make_actor(Role.administrator), returned=dsn.Bounce(None, (), ""))
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("bounce")
 def test_link_token_quoted_in_bounce_is_redacted(database, inbox):
     token = "A-b_9" * 8 + "xyz"
@@ -194,6 +202,7 @@ def test_link_token_quoted_in_bounce_is_redacted(database, inbox):
     assert "550 spam" in list_message_rows()[0].last_error
 
 
+@pytest.mark.variation
 def test_rejected_recipient_fails_immediately_with_link_redacted(database, inbox, smtp):
     smtp.refuse = "550 5.1.1 no such user, see http://localhost:8000/invitation/abc123"
     use_backend(SmtpMailer(smtp.url))
@@ -205,6 +214,7 @@ def test_rejected_recipient_fails_immediately_with_link_redacted(database, inbox
     assert "abc123" not in row.last_error
 
 
+@pytest.mark.variation
 def test_bounces_command_marks_message_as_bounced(database, tmp_path, monkeypatch):
     from tests.identity.pages import small_app
 
@@ -228,6 +238,7 @@ Not delivered: 550 5.1.1 no such user
 """
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "data",
     [

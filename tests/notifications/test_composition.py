@@ -201,6 +201,7 @@ def test_messages_queued_by_version_0_1_render_with_one_button_and_no_hash(compo
     assert "sha256" not in get_body(message)
 
 
+@pytest.mark.variation
 def test_logo_is_embedded_in_email_and_omitted_if_missing(compose, store):
     message = compose(branding=replace(BRANDING, logo=store.put(make_logo())))
     (image,) = (part for part in message.walk() if part.get_content_maintype() == "image")

@@ -83,6 +83,7 @@ def test_line_break_in_member_name_cannot_inject_email_header(database, inbox, l
     assert message["Subject"].startswith("Fictional Content Alliance invites you")
 
 
+@pytest.mark.variation
 def test_email_is_retried_with_same_message_id_until_server_recovers(database, inbox):
     backend = use_backend(Backend(OSError("down"), OSError("down")))
     enqueue_mail()
@@ -106,6 +107,7 @@ def test_permanent_mail_error_fails_message_and_wipes_secret(database, inbox):
     assert (row.state, row.secret, row.last_error) == (MessageState.failed, None, "550 no such user")
 
 
+@pytest.mark.variation
 def test_a_deferred_message_is_retried_for_five_days(database, inbox):
     use_backend(Backend(*[TemporaryMailError("450 try later")] * 50))
     enqueue_mail()
@@ -226,6 +228,7 @@ def test_failed_inbox_write_leaves_no_partial_email_file(tmp_path, monkeypatch):
     assert list(tmp_path.glob("*.eml")) == []
 
 
+@pytest.mark.variation
 def test_the_branding_is_read_once_per_batch(database, inbox):
     reads = []
     mailer.configure_mailer(

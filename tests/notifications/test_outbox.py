@@ -90,6 +90,7 @@ def test_rolled_back_transaction_queues_no_message(database, inbox):
     assert db.read(lambda session, act: session.scalars(select(Message)).all(), SYSTEM) == []
 
 
+@pytest.mark.variation
 def test_concurrent_enqueues_of_same_key_create_one_message(database, inbox):
     barrier = threading.Barrier(6)
     ids, errors = [], []
@@ -120,6 +121,7 @@ def test_message_list_omits_secrets_and_is_restricted_by_role(database, inbox):
             db.read(outbox.list_messages, make_actor(role, member_id="m"))
 
 
+@pytest.mark.variation
 def test_message_statuses_are_looked_up_by_exact_key(database, inbox):
     enqueue("invitation:a_b:1")
     enqueue("invitation:axb:1")

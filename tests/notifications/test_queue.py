@@ -50,6 +50,7 @@ def add_code():
     )
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("verb", "reply"),
     [
@@ -75,6 +76,7 @@ def test_smtp_error_about_sender_pauses_queue(configure, relay, verb, reply):
     assert (status().paused_since, [row.attempts for row in list_message_rows()]) == (None, [1, 1, 1])
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "reply", ["550 5.1.1 no such user", "552 5.2.2 mailbox over quota", "450 4.2.0 later"]
 )
@@ -115,6 +117,7 @@ def test_an_outage_is_retried_for_five_days(database, inbox):
     }
 
 
+@pytest.mark.variation
 def test_resuming_paused_queue_retries_immediately(database, inbox):
     use_backend(Backend(OSError("down")))
     add_many(2)
@@ -134,6 +137,7 @@ def test_paused_queue_leases_only_one_probe_message_at_a_time(database, inbox):
     assert (status().paused_since, status().reason) == (AT, "OSError: down")
 
 
+@pytest.mark.variation
 def test_one_time_code_email_is_sent_first_even_while_queue_is_paused(database, inbox):
     backend = use_backend(Backend(OSError("down")))
     add_many(2)
@@ -143,6 +147,7 @@ def test_one_time_code_email_is_sent_first_even_while_queue_is_paused(database, 
     assert backend.sent[1][1]["To"] == "code@mizuki.example"
 
 
+@pytest.mark.variation
 def test_one_time_code_email_is_sent_before_bulk_email(database, inbox):
     backend = use_backend(Backend())
     add_many(2)
@@ -151,6 +156,7 @@ def test_one_time_code_email_is_sent_before_bulk_email(database, inbox):
     assert backend.sent[0][1]["To"] == "code@mizuki.example"
 
 
+@pytest.mark.variation
 def test_an_expired_code_is_not_sent(database, inbox):
     add_code()
     enqueue_mail()
@@ -158,6 +164,7 @@ def test_an_expired_code_is_not_sent(database, inbox):
     assert (list_message_rows()[0].last_error, list_message_rows()[0].secret) == (outbox.EXPIRED, None)
 
 
+@pytest.mark.variation
 def test_sending_rate_limit_is_shared_across_workers(database, inbox):
     mailer.configure_mailer(replace(mailer.get_mailer(), rate=2))
     add_many(5)

@@ -101,6 +101,7 @@ def test_resend_all_requeues_failed_emails_once_with_new_links(site, vote, monke
     assert len(db.read(lambda session, _act: session.scalars(logged).all(), anonymous_actor())) == 3
 
 
+@pytest.mark.variation
 def test_resend_batch_skips_messages_that_were_already_resent(vote):
     send_request(vote)
     fail("signoffs/opened", "signoffs/request")
@@ -109,6 +110,7 @@ def test_resend_batch_skips_messages_that_were_already_resent(vote):
     assert totals == [4, 0]
 
 
+@pytest.mark.variation
 def test_resend_skips_vote_emails_after_vote_has_closed(vote):
     send_request(vote)
     fail("signoffs/opened", "signoffs/request")
@@ -128,6 +130,7 @@ def test_resend_skips_revoked_answered_or_reminded_signature_request(vote, reaso
     assert resend_all() == (0, 0 if reason == "revoked" else 1)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("was_delivered", [True, False])
 def test_resent_signature_request_is_reminder_only_if_earlier_one_was_delivered(vote, was_delivered):
     send_request(vote)
@@ -138,6 +141,7 @@ def test_resent_signature_request_is_reminder_only_if_earlier_one_was_delivered(
     assert [row.context["reminder"] for row in list_queued()] == [was_delivered]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("reason", ["revoked", "resent", "left"])
 def test_resend_skips_obsolete_invitation(site, reason):
     invitation = invite(site.scenario.member_ids[0])
@@ -150,6 +154,7 @@ def test_resend_skips_obsolete_invitation(site, reason):
     assert resend_all() == (0, 1 if reason == "left" else 0)
 
 
+@pytest.mark.variation
 def test_only_administrator_resends_failed_staff_invitation(site):
     invite(None)
     fail("invitation")
@@ -159,6 +164,7 @@ def test_only_administrator_resends_failed_staff_invitation(site):
     assert resend_all() == (1, 0)
 
 
+@pytest.mark.variation
 def test_resend_skips_recipients_who_lost_access(vote):
     fail()
     send_request(vote, member=1)
@@ -169,6 +175,7 @@ def test_resend_skips_recipients_who_lost_access(vote):
     assert resend_all() == (0, 1)  # Revoking the request has already dismissed its email.
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("failure", "counts"),
     [
@@ -189,6 +196,7 @@ def test_only_recent_failures_that_are_not_hard_bounces_are_resent(database, fai
     assert resend_all() == counts
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("key", ["k", "a-key-that-is-longer-than-the-id-of-a-seat"])
 def test_resend_all_ignores_individually_resent_email(database, key):
     enqueue_mail(key, template="identity/factor")

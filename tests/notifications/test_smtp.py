@@ -61,6 +61,7 @@ def token_server(monkeypatch):
         server.shutdown()
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("password", ["a/b#c?d@e", "合言葉"])
 def test_consecutive_batches_authenticate_to_smtp_server_once(configure, tls_relay, password):
     assert password not in repr(configure(tls_relay.url, PASSWORD=password))
@@ -97,6 +98,7 @@ def test_a_code_and_an_attachment_share_a_rate_limited_connection(configure, tls
     assert tls_relay.connections == 1
 
 
+@pytest.mark.variation
 def test_idle_smtp_connection_is_closed(configure, tls_relay, monkeypatch):
     monkeypatch.setattr(transport, "IDLE_SECONDS", 0)
     configure(tls_relay.url, PASSWORD="hunter2")
@@ -108,6 +110,7 @@ def test_idle_smtp_connection_is_closed(configure, tls_relay, monkeypatch):
     assert tls_relay.commands[-1] == "QUIT "
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("reply", [HANG_UP, "421 4.7.0 too many messages in this session"])
 def test_smtp_session_ended_by_server_is_reopened(configure, relay, reply):
     configure(relay.url)
@@ -121,6 +124,7 @@ def test_smtp_session_ended_by_server_is_reopened(configure, relay, reply):
     )
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("variables", "path", "grant"),
     [
@@ -158,6 +162,7 @@ def test_rejected_or_expiring_oauth_token_is_replaced(configure, tls_relay, toke
     )
 
 
+@pytest.mark.variation
 def test_a_token_error_pauses_the_queue_and_quotes_no_secret(configure, tls_relay, token_server):
     configure(tls_relay.url, **CLIENT, OAUTH_TENANT="contoso.example")
     token_server.error = {
@@ -196,6 +201,7 @@ def test_mail_server_entered_in_browser_must_have_public_address(configure, rela
     assert relay.connections == 0
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("domain", "encoded"),
     [

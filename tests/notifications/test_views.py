@@ -58,6 +58,7 @@ def test_inbox_page_shows_sanitized_sent_email(send, tmp_path):
         browser.get(f"/inbox/{invalid_id}", 404)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "changes",
     [
@@ -75,6 +76,7 @@ def test_inbox_page_is_absent_outside_local_development(database, tmp_path, chan
         assert client.get(path, base_url=base_url).status_code == 404
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("caller", "status"),
     [

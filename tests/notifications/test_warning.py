@@ -19,6 +19,8 @@ from tests.signoffs.conftest import make_scenario
 from tests.support.scenarios.mail_queue import Backend, use_backend
 from tests.support.scenarios.voting_site import site
 
+pytestmark = pytest.mark.variation
+
 __all__ = ["make_scenario", "site", "vote"]
 
 

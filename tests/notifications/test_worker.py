@@ -21,6 +21,7 @@ def enqueue_many(count: int) -> None:
         enqueue_mail(str(number))
 
 
+@pytest.mark.variation
 def test_deferred_email_does_not_end_delivery_tick(database, inbox):
     use_backend(Backend(TemporaryMailError("450 try later")))
     enqueue_many(3)
@@ -32,6 +33,7 @@ def test_deferred_email_does_not_end_delivery_tick(database, inbox):
     ]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("seconds_each", "expected_sent"), [(3, 2), (0.1, delivery.MIN_BATCH_SIZE), (0.015, 27), (0, 30)]
 )

@@ -63,6 +63,7 @@ def report(installation, act):
     return " ".join(str(alert.message) for alert in alerts.list_alerts(installation, act))
 
 
+@pytest.mark.variation
 def test_failed_backup_is_emailed_once_per_outage_to_each_administrator(app, installation, tmp_path):
     add_user(app, "aya")
     add_user(app, "ken", Role.case_manager)
@@ -97,6 +98,7 @@ def test_letters_without_a_recent_complete_backup_are_reported(installation, tmp
     assert "lacks 2" in report(installation, after(8))
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("defect", [{"has_keys": False}, {"shares_disk": True}])
 def test_only_a_backup_that_could_replace_the_disk_silences_the_reminder(installation, defect):
     add_letter()
@@ -107,6 +109,7 @@ def test_only_a_backup_that_could_replace_the_disk_silences_the_reminder(install
     assert not report(installation, after(1))
 
 
+@pytest.mark.variation
 def test_manual_backup_on_the_data_disk_does_not_silence_the_reminder(app, installation, tmp_path):
     add_letter()
     (tmp_path / "passphrase").write_text("three words and some more")
@@ -116,6 +119,7 @@ def test_manual_backup_on_the_data_disk_does_not_silence_the_reminder(app, insta
     assert "could not replace a lost disk" in report(installation, after(0))
 
 
+@pytest.mark.variation
 def test_warning_about_keys_names_the_nightly_backups_after_a_download(installation, tmp_path):
     db.run(save_record, after(0), Operation.manual_backup, {"missing": 0, "has_keys": True})
     findings = checks.check_backups(replace(installation.settings, backup_dir=tmp_path), after(0))
@@ -123,6 +127,7 @@ def test_warning_about_keys_names_the_nightly_backups_after_a_download(installat
     assert warning.startswith("Nightly backups")
 
 
+@pytest.mark.variation
 def test_low_disk_space_is_emailed_and_shown_on_system_status(app, installation, monkeypatch):
     client = add_user(app, "aya")
     usage = SimpleNamespace(total=10**9, free=4 * 10**8)
@@ -134,12 +139,14 @@ def test_low_disk_space_is_emailed_and_shown_on_system_status(app, installation,
     assert "400 MB left" in client.get("/settings/status").text
 
 
+@pytest.mark.variation
 def test_notice_needs_no_worker_and_is_shown_only_to_administrators(app):
     add_letter()
     assert "never been backed up" in add_user(app, "aya").get("/").text
     assert "never been backed up" not in add_user(app, "ken", Role.case_manager).get("/").text
 
 
+@pytest.mark.variation
 def test_email_links_to_the_page(app, tmp_path):
     add_user(app, "aya")
     add_letter()
@@ -155,6 +162,7 @@ def test_seal_is_reported_once_before_and_once_after_it_expires(app, installatio
         assert len(list_mail("alert")) == count
 
 
+@pytest.mark.variation
 def test_revoked_seal_is_reported(installation):
     db.run(save_record, after(0), Operation.revoked_seal, {"fingerprint": installation.sealer.fingerprint})
     assert "revoked" in report(installation, after(0))

@@ -106,6 +106,7 @@ def test_purge_deletes_expired_data_and_logs_counts(scenario):
     }  # includes the campaign's email, now that its newest has expired
 
 
+@pytest.mark.variation
 def test_worker_purges_each_kind_of_data_after_configured_period(app):
     """The session and the file are 10 days old, and the account event is 40 days old."""
     now, installation = datetime.now(UTC), app.extensions["rensho-house"]
@@ -138,6 +139,7 @@ def test_worker_purges_each_kind_of_data_after_configured_period(app):
 # --- data export ----------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_personal_data_export_contains_only_own_data_and_no_secrets(scenario):
     scenario.open()
     scenario.sign(0)
@@ -183,6 +185,7 @@ def list_tables_with(*texts):
     return db.read(search, system_actor(AT))
 
 
+@pytest.mark.variation
 def test_erased_person_remains_only_in_evidence_that_still_verifies(scenario):
     scenario.open()
     scenario.sign(0)

@@ -101,6 +101,7 @@ def test_request_for_comments_is_exported_and_erased(app, make_scenario):
     assert list_tables_with(EMAIL, "Kana Mori") == set()
 
 
+@pytest.mark.variation
 def test_preview_names_everyone_at_a_shared_address_and_erasure_needs_step_up(vote):
     send_request(vote)
     target = {"round_id": vote.round.id, "member_id": vote.member_ids[0]}
@@ -113,6 +114,7 @@ def test_preview_names_everyone_at_a_shared_address_and_erasure_needs_step_up(vo
         )
 
 
+@pytest.mark.variation
 def test_link_recipients_are_listed_for_staff_but_not_for_another_member(vote):
     send_request(vote)
     assert [person.name for person in db.read(list_signers, vote.staff)] == ["Kana Mori"]

@@ -223,6 +223,7 @@ def test_a_demo_is_still_recognised_after_a_visitor_changed_it(installation: Ins
     assert count_rows(database) == before
 
 
+@pytest.mark.variation
 def test_demo_account_warning_names_enabled_accounts_with_the_published_password(installation: Installation):
     add_user_with_a_demo_address()
     assert demo.check_demo_accounts(now()) is None

@@ -162,12 +162,14 @@ def test_remote_requests_cannot_reach_the_inbox_or_demo_sign_in(app):
     assert find_exposed(app, environ_overrides={"REMOTE_ADDR": "192.0.2.7"}) == set()
 
 
+@pytest.mark.variation
 def test_inbox_explains_that_mail_goes_to_the_server(app):
     assert "sent through the email server" not in app.test_client().get("/inbox").text
     change_settings(app, mail="smtp://mail.alliance.example")
     assert "sent through the email server" in app.test_client().get("/inbox").text
 
 
+@pytest.mark.variation
 def test_demo_sign_in_needs_a_csrf_token(app):
     create_account(demo.STAFF_EMAIL)
     client = app.test_client()
@@ -175,6 +177,7 @@ def test_demo_sign_in_needs_a_csrf_token(app):
     assert load_session(client) is None
 
 
+@pytest.mark.variation
 def test_only_the_listed_demo_accounts_can_be_used(app):
     create_account(demo.STAFF_EMAIL, demo_authenticator=False)  # a real user with the same address
     create_account(demo.OFFICER_EMAIL, password=NON_DEMO_PASSWORD)
@@ -206,6 +209,7 @@ def test_switching_demo_users_quickly_is_not_rate_limited(app):
         assert {factor.kind for factor in session.factors} == {FactorKind.password, FactorKind.totp}
 
 
+@pytest.mark.variation
 def test_demo_sign_in_fails_if_the_authenticator_code_is_wrong(app, monkeypatch):
     create_account(demo.STAFF_EMAIL)
     monkeypatch.setattr(identity, "issue_demo_code", lambda *_args, **_kwargs: "wrong")
@@ -214,6 +218,7 @@ def test_demo_sign_in_fails_if_the_authenticator_code_is_wrong(app, monkeypatch)
     assert load_session(client) is None
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("target", "expected"), [("/account", "/account"), ("//other.example/", "/")])
 def test_demo_sign_in_keeps_the_language_and_redirects_only_to_local_paths(app, target, expected):
     create_account(demo.STAFF_EMAIL)
@@ -222,6 +227,7 @@ def test_demo_sign_in_keeps_the_language_and_redirects_only_to_local_paths(app, 
     assert html_checks.page(client.get("/account").text).get("lang") == "en"
 
 
+@pytest.mark.variation
 def test_demo_sign_in_restores_a_form_sent_after_the_session_expired(app):
     create_account(demo.STAFF_EMAIL)
     client = app.test_client()
@@ -233,6 +239,7 @@ def test_demo_sign_in_restores_a_form_sent_after_the_session_expired(app):
     assert read_form(restored_page.text, "name")["name"] == "Typed Name"
 
 
+@pytest.mark.variation
 def test_demo_password_is_prefilled_only_for_local_requests_after_demo_sign_in(app):
     person_id = create_account(demo.STAFF_EMAIL)
     create_account(demo.OFFICER_EMAIL)
@@ -354,6 +361,7 @@ def test_demo_shows_invitations_approval_and_a_letter_issued_within_five_pages(a
     assert visitor.download_file(find_link(visitor, "Download letter")).startswith(b"%PDF")
 
 
+@pytest.mark.variation
 def test_sign_in_page_offers_single_sign_on_only_if_a_provider_is_enabled(app):
     offered = []
     for disabled_at in (now().at, None):

@@ -24,10 +24,12 @@ def read_inputs(inputs):
     )
 
 
+@pytest.mark.variation
 def test_clean_rehearsal_tables_give_no_import_notices(inputs):
     assert read_inputs(inputs).notices == ()
 
 
+@pytest.mark.variation
 def test_works_list_in_a_text_file_is_found_and_a_duplicate_file_is_reported(inputs):
     (inputs.works / "eclair.csv").unlink()
     (inputs.works / "eclair.TXT").write_text("Title\tYear\nQuiet Pier\t2019\n", encoding="utf-16")
@@ -38,6 +40,7 @@ def test_works_list_in_a_text_file_is_found_and_a_duplicate_file_is_reported(inp
     assert "yoshida.txt: This file was skipped" in str(notice)
 
 
+@pytest.mark.variation
 def test_bad_optional_cells_are_warnings(inputs):
     inputs.members.write_text(MEMBERS.replace("legal@yoshida.example", "legal at yoshida"))
     (inputs.works / "eclair.csv").write_text("Title,Year\nQuiet Pier,20x9\n")

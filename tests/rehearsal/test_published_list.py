@@ -6,6 +6,8 @@ from click.testing import CliRunner
 from portal.cli.rehearsal import rehearse
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 
+pytestmark = pytest.mark.variation
+
 WORKS = "Title,Author,ISBN\nSalt,Mira Holt,9780306406157\nTide,Tom Reed,\nDusk,Ana Lim,\n"
 
 

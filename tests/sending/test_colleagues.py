@@ -85,6 +85,7 @@ def sent(letter):
     return letter
 
 
+@pytest.mark.variation
 def test_colleague_is_told_who_signs_and_cannot_answer(app, sent):
     (email,) = read_mail(OMAR)
     assert "The signer is Jane Smith" in email
@@ -113,6 +114,7 @@ def test_colleague_is_told_who_signs_and_cannot_answer(app, sent):
         )
 
 
+@pytest.mark.variation
 def test_colleague_comments_and_gives_the_list_until_the_company_signs(app, sent):
     omar = Visitor(app, OMAR).start_session()
     assert omar.press("Comment on the letter").path.startswith("/revisions/")
@@ -132,6 +134,7 @@ def test_colleague_comments_and_gives_the_list_until_the_company_signs(app, sent
     assert "Replace list" in omar.open(omar.link).text
 
 
+@pytest.mark.variation
 def test_colleague_gets_changes_but_no_reminders(sent):
     later = replace(sent.staff, at=sent.staff.at + timedelta(days=2))
     db.run(requests.remind_request, later, round_id=sent.round.id, member_id=sent.members["Acme, Inc."])
@@ -152,6 +155,7 @@ def test_colleague_gets_changes_but_no_reminders(sent):
     assert OMAR in list_recipients("signoffs/cancelled")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("choice", [None, False])
 def test_nobody_is_copied_unless_asked(letter, choice):
     add_colleague(letter)
@@ -159,6 +163,7 @@ def test_nobody_is_copied_unless_asked(letter, choice):
     assert not read_mail(OMAR)
 
 
+@pytest.mark.variation
 def test_nobody_is_copied_at_strict(office):
     add_colleague(office)
     configure(assurance="strict")
@@ -178,6 +183,7 @@ def test_review_offers_copies_and_remembers_that_they_are_off(site):
     assert list_recipients("signoffs/request").count(OMAR) == 1
 
 
+@pytest.mark.variation
 def test_draft_link_of_a_colleague_takes_comments_and_no_hand_over(app, letter):
     add_colleague(letter, name="")
     circulate(letter, copy_colleagues=True)
@@ -194,6 +200,7 @@ def test_colleague_signs_in_with_a_code_and_gets_no_earlier_case(sent):
         assert [role.member_id for role in roles] == companies
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("stays_copied", [True, False])
 def test_signer_hands_over_to_a_colleague(app, sent, stays_copied):
     grant = db.run(mailbox.open_session, anonymous_actor(), email=JANE)
@@ -206,6 +213,7 @@ def test_signer_hands_over_to_a_colleague(app, sent, stays_copied):
     assert "Thank you" in Visitor(app, OMAR).sign().text
 
 
+@pytest.mark.variation
 def test_change_of_signer_keeps_colleagues_and_copies_the_former_signer_on_request(sent):
     old, target = get_token(JANE), {"round_id": sent.round.id, "member_id": sent.members["Acme, Inc."]}
     db.run(requests.request_signature, sent.staff, **target, name="Lena Roth", email=LENA, keep_copied=True)
@@ -217,6 +225,7 @@ def test_change_of_signer_keeps_colleagues_and_copies_the_former_signer_on_reque
     assert is_live(get_token(OMAR))
 
 
+@pytest.mark.variation
 def test_corrected_address_ends_at_once_and_its_letters_go_to_the_last_correction(
     app, office_on_each_database
 ):
@@ -237,6 +246,7 @@ def test_corrected_address_ends_at_once_and_its_letters_go_to_the_last_correctio
     assert (len(read_mail(NEW)), read_mail(LENA)) == (1, [])
 
 
+@pytest.mark.variation
 def test_blank_contact_ends_nothing(office):
     set_contact(office, JANE)
     office.send()
@@ -244,6 +254,7 @@ def test_blank_contact_ends_nothing(office):
     assert is_live(get_token(JANE))
 
 
+@pytest.mark.variation
 def test_ending_applies_to_one_company_and_not_to_later_requests(office):
     office.send(f"ACME, Jane Smith, {JANE}\nDelta Ltd, Jane Smith, {JANE}")
     db.run(end_access, office.staff, office.members["Acme, Inc."], JANE.upper())
@@ -255,6 +266,7 @@ def test_ending_applies_to_one_company_and_not_to_later_requests(office):
     assert get_signer(office).email == JANE
 
 
+@pytest.mark.variation
 def test_worker_appoints_no_signer_who_needs_a_step_up(office):
     set_contact(office, JANE)
     configure(assurance="strict")
@@ -265,6 +277,7 @@ def test_worker_appoints_no_signer_who_needs_a_step_up(office):
     assert not read_mail(NEW)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("is_open", [True, False])
 def test_new_address_gets_a_link_and_learns_that_the_company_has_signed(app, letter, is_open):
     set_contact(letter, JANE)
@@ -278,6 +291,7 @@ def test_new_address_gets_a_link_and_learns_that_the_company_has_signed(app, let
     assert ("has already answered" in email) == is_open
 
 
+@pytest.mark.variation
 def test_letters_pass_to_the_new_contact_when_a_colleague_was_removed_too(letter):
     set_contact(letter, JANE)
     add_colleague(letter)
@@ -299,6 +313,7 @@ def test_session_follows_a_colleague_who_becomes_the_signer_unless_it_had_ended(
     assert bool(db.read(mailbox.list_roles, anonymous_actor(), token=grant.token)) != links_replaced
 
 
+@pytest.mark.variation
 def test_new_address_is_asked_to_confirm_a_name_that_changed_with_it(app, letter):
     set_contact(letter, JANE)
     letter.send()

@@ -90,6 +90,7 @@ def vote(site):  # noqa: F811
     return Vote(site, rule="unanimity")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("old", "new", "page", "offers_correction"),
     [("feees", "fees", "edited", True), ("keep", "abolish", "review", True), ("14", "21", "review", False)],
@@ -204,6 +205,7 @@ def test_edit_of_approved_letter_is_saved_and_leads_to_reopening(site):  # noqa:
     assert "Propose correction" in back.text
 
 
+@pytest.mark.variation
 def test_correction_needs_colleague_even_if_proposer_passes_confirmation(vote):
     vote.add_user(None, Role.case_manager)
     vote.office.edit("feees", "fees")

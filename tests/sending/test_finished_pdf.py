@@ -64,6 +64,7 @@ def list_pictures(page):
     return [html.unescape(url) for url in re.findall(r'src="(/editor/upload.*?)"', page)]
 
 
+@pytest.mark.variation
 def test_pdf_replaces_all_languages_and_is_required_in_backups(office, files):
     office.add_translation("ja")
     document = publish_pdf(office.staff, office.letter.id, make_pdf("Keep the *fees*.", ""), files).document
@@ -73,6 +74,7 @@ def test_pdf_replaces_all_languages_and_is_required_in_backups(office, files):
     assert document.pdf.file in db.fetch(list_required_digests)
 
 
+@pytest.mark.variation
 def test_changed_pages_need_confirmation_and_original_is_then_deleted(user, office):
     user.start(start="upload", file=as_upload(make_covered_pdf()), addressee="Ministry")
     original, cleaned, _page = list_pictures(user.page)
@@ -97,6 +99,7 @@ def test_large_file_and_described_scan_each_get_one_notice(size, text, expected)
     assert expected in notice.render("en")
 
 
+@pytest.mark.variation
 def test_recipient_is_suggested_from_the_address_block(user):
     pdf = make_pdf(
         "4 May 2026\n\nMs Una Pike\nDirector\nHarbour Authority\n1 Quay Street\n\n"
@@ -116,6 +119,7 @@ def test_pdf_without_a_recipient_is_announced_as_a_statement(user):
     assert user.submit(subject="Fees").read_letter()[0]["names"] == {}
 
 
+@pytest.mark.variation
 def test_hidden_text_is_quoted_and_needs_confirmation(user, monkeypatch):
     cleaned = CleanedPdf(b"%PDF", (("Re: Fees", "We pay $412."),), hidden_text=((1, "412"), (1, "")))
     monkeypatch.setattr(reader, "clean_pdf", lambda _data: cleaned)
@@ -165,6 +169,7 @@ def test_comparison_ignores_page_breaks_and_unprinted_text():
     assert [piece.text for row in rows for piece in row.pieces if piece.change != "same"] == ["30", "60"]
 
 
+@pytest.mark.variation
 def test_oversized_pdf_is_rejected_and_form_is_kept(user):
     user.start(422, start="upload", file=as_upload(bytes((20 << 20) + 1)), addressee="Ministry")
     assert "larger than 20 MB" in user.page
@@ -193,6 +198,7 @@ def test_edit_page_replaces_text_with_pdf_and_back(user, office):
     assert load_draft(office).pdf is None
 
 
+@pytest.mark.variation
 @pytest.mark.usefixtures("same_text")
 def test_upload_does_not_overwrite_a_colleagues_change(user, office):
     user.start(path=f"/drafts/{office.letter.id}/edit", file=as_upload(b"one"), **{"import": "review"})

@@ -18,6 +18,8 @@ from portal.notifications.models import Message
 from portal.signoffs.requests import service as requests
 from tests.application.small_app import client_of, submit
 
+pytestmark = pytest.mark.variation
+
 QUEUED = "SELECT recipient FROM message WHERE state = 'queued' ORDER BY recipient"
 
 

@@ -19,6 +19,8 @@ from tests.bench.query_counter import count_queries
 from tests.support.scenarios.office import LETTER
 from tests.support.sessions import client_for
 
+pytestmark = pytest.mark.variation
+
 
 def test_sending_uses_bounded_statements_and_rows_per_company(office):
     def count(size):

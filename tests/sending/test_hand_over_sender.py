@@ -34,6 +34,7 @@ def test_hand_over_from_an_unnamed_mailbox_names_its_address(app, letter):
     assert any(str(label) == "Requested by" and value.startswith(MAILBOX) for label, value in lines)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("successor", [PRESIDENT, MAILBOX])
 def test_hand_over_from_a_shared_address_names_that_companys_signer(app, letter, successor):
     view = letter.send([Signer("Acme, Inc.", "Taro Noda", MAILBOX), Signer("Delta Ltd", "Rin Oda", MAILBOX)])

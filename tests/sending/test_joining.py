@@ -62,11 +62,13 @@ def join(token, name="Jane Smith", title="Head of Legal"):
     db.run(join_as_contact, anonymous_actor(), token=token, name=name, title=title)
 
 
+@pytest.mark.variation
 def test_contact_who_has_no_letter_is_reminded(office, acme):
     invite(office, acme)
     assert remind(office) == 1
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("is_invited_first", [True, False])
 def test_nobody_is_reminded_to_join_after_a_letter(office, acme, is_invited_first):
     if is_invited_first:
@@ -77,6 +79,7 @@ def test_nobody_is_reminded_to_join_after_a_letter(office, acme, is_invited_firs
     assert remind(office) == 0
 
 
+@pytest.mark.variation
 def test_only_a_correct_code_from_a_link_counts_as_joining(app, office, acme):
     invite(office, acme)
     office.send(LINE)
@@ -89,6 +92,7 @@ def test_only_a_correct_code_from_a_link_counts_as_joining(app, office, acme):
     assert "Invited to join" not in Site(app, office).get(office.staff, f"/members/{acme}")
 
 
+@pytest.mark.variation
 def test_sign_in_code_counts_as_joining(app, office, acme):
     token = invite(office, acme)
     browser_token = db.run(mailbox.send_code, anonymous_actor(), email=JANE)
@@ -147,6 +151,7 @@ def suggest(office, member_id):
     return next(signer for signer in signers if signer.member_id == member_id)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("name", ["Jane Smith", "Jane Smyth"])
 def test_own_correction_is_kept_for_the_next_letter(app, office, acme, name):
     token = invite(office, acme)
@@ -160,6 +165,7 @@ def test_own_correction_is_kept_for_the_next_letter(app, office, acme, name):
     assert Visitor(app).page.xpath("//input[@name='title']/@value") == ["Head of Legal"]
 
 
+@pytest.mark.variation
 def test_replaced_contact_does_not_become_the_signer_by_joining(office, acme):
     token = invite(office, acme)
     office.send("Acme Inc., Bob Ray, bob@acme.example")
@@ -167,6 +173,7 @@ def test_replaced_contact_does_not_become_the_signer_by_joining(office, acme):
     assert suggest(office, acme).name == "Bob Ray"
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("button", "name"), [("Accept name", "Apex Ltd"), ("Dismiss", "Acme, Inc.")])
 def test_deciding_a_name_keeps_the_entries_on_review(app, office, acme, button, name):
     details = {"name": "Jane Smith", "title": "", "company_names": {"name_en": "Apex Ltd"}}
@@ -181,6 +188,7 @@ def test_deciding_a_name_keeps_the_entries_on_review(app, office, acme, button, 
     assert "matches the member" not in page.text
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("is_same_person", [True, False])
 def test_same_name_at_a_new_address_is_corrected_only_if_staff_say_so(app, office, acme, is_same_person):
     token, view, address = invite(office, acme), office.send(LINE), "j.smyth@acme.example"

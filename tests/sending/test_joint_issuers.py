@@ -66,6 +66,7 @@ def test_joint_issuer_survives_circulation_campaign_edit_and_revision(site, offi
     assert second.rule["condition"]["of"][1] == {"kind": "must_include", "members": [member_id]}
 
 
+@pytest.mark.variation
 def test_stale_review_page_does_not_unmark_joint_issuers(site, office):  # noqa: F811
     stale, acme = open_review(site), office.members["Acme, Inc."]
     press(site, stale, 200, save_options="1", issuers=[AOZORA, acme])
@@ -73,6 +74,7 @@ def test_stale_review_page_does_not_unmark_joint_issuers(site, office):  # noqa:
     assert set(read_review_form(press(site, stale, 409, send="1", shown=digest))["issuers"]) == {AOZORA, acme}
 
 
+@pytest.mark.variation
 def test_marked_company_stays_a_joint_issuer_when_it_is_added_to_the_registry(site, office):  # noqa: F811
     press(site, open_review(site), 200, save_options="1", issuers=AOZORA)
     row = members.MemberRow({"ja": "株式会社青空"}, "アオゾラ", contact_email=YAMADA)
@@ -80,11 +82,13 @@ def test_marked_company_stays_a_joint_issuer_when_it_is_added_to_the_registry(si
     assert list_issuer_ids(office.send().frame) == [member.id]
 
 
+@pytest.mark.variation
 def test_joint_issuer_must_be_a_signer(office):
     with pytest.raises(ValidationError):
         office.send(issuers=[office.members["Delta Ltd"]])
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("naming", ["addressee", "unnamed"])
 def test_joint_issuer_gets_no_code_for_an_approval_without_its_public_name(office, visit, naming):
     office.send(issuers=[office.members["Acme, Inc."]])
@@ -145,6 +149,7 @@ def test_review_warns_that_voided_company_would_be_left_out(site, office, visit,
     assert ("Acme, Inc. will no longer be a joint issuer" in page) is is_issuer
 
 
+@pytest.mark.variation
 def test_default_countries_are_shown_before_they_are_frozen(app, site, office, visit):  # noqa: F811
     page = press(site, open_review(site), 422, send="1", locations="y")
     assert "Japan will be printed as the country of: Acme" in page

@@ -117,6 +117,7 @@ def add_comment_and_proposal(office, author):
     return comment, db.run(proposals.create_proposals, author, **common, changes=[change], reason="")[0]
 
 
+@pytest.mark.variation
 def test_comment_reply_and_proposal_decision_are_emailed_only_to_author_with_link(office, holders):
     comment, proposal = add_comment_and_proposal(office, holders[JANE].act)
     reply = {"text": "Berth fees.", "audience": Audience.participants}
@@ -128,6 +129,7 @@ def test_comment_reply_and_proposal_decision_are_emailed_only_to_author_with_lin
         assert expected in text
 
 
+@pytest.mark.variation
 def test_returned_works_list_is_emailed_to_signer_and_delegate(office, holders):
     submission = holders[OMAR].submit_list("Alpha Voyage")
     db.run(
@@ -141,6 +143,7 @@ def test_returned_works_list_is_emailed_to_signer_and_delegate(office, holders):
     assert names == {JANE: "Jane Smith", OMAR: "Omar Diaz"}
 
 
+@pytest.mark.variation
 def test_ownership_claims_are_emailed_to_signers_of_both_companies(office, holders, monkeypatch):
     monkeypatch.setattr(
         "portal.works.claims.emails.filter_public_members", lambda _session, _campaign, ids: ids
@@ -170,6 +173,7 @@ def test_new_revision_is_announced_to_link_signers_only_at_standard_assurance(
     assert read_emails("drafting/published").keys() == expected
 
 
+@pytest.mark.variation
 def test_circulating_again_sends_no_separate_revision_email(office):
     for word in ("keep", "hold"):
         office.edit(word, "hold" if word == "keep" else "lower")
@@ -238,6 +242,7 @@ def test_works_and_discussion_pages_link_only_to_pages_open_to_code_session(app,
     assert {"works.preview", "works.submit", "works.edit_row"} <= seen
 
 
+@pytest.mark.variation
 @pytest.mark.usefixtures("all_public")
 def test_signer_answers_own_claim_but_cannot_read_another_companys_list(office, holders):
     jane, yui = holders[JANE], holders[YUI]

@@ -44,6 +44,7 @@ def go_to_stage(app, office, stage):
 # --- Comments ---
 
 
+@pytest.mark.variation
 def test_circulating_emails_link_with_deadline_and_message_without_invitation(letter):
     circulate(letter)
     (email,) = read_mail(JANE)
@@ -55,12 +56,14 @@ def test_circulating_emails_link_with_deadline_and_message_without_invitation(le
     ] == [JANE, YAMADA]
 
 
+@pytest.mark.variation
 def test_circulating_again_emails_only_new_signers(letter):
     circulate(letter)
     circulate(letter, f"{LINES}\nDelta Ltd, Dan Roe, dan@delta.example")
     assert [len(read_mail(address)) for address in (JANE, "dan@delta.example")] == [1, 1]
 
 
+@pytest.mark.variation
 def test_first_comment_is_stored_only_after_emailed_code_is_entered(app, letter):
     circulate(letter)
     jane = Visitor(app)
@@ -74,6 +77,7 @@ def test_first_comment_is_stored_only_after_emailed_code_is_entered(app, letter)
     assert jane.page.xpath("//*[@id=$part]", part=part)
 
 
+@pytest.mark.variation
 def test_comment_typed_before_the_vote_opened_is_still_stored(app, letter):
     circulate(letter)
     jane = Visitor(app)
@@ -136,6 +140,7 @@ def test_first_link_and_its_session_act_on_the_latest_revision(app, letter):
     assert letter.column("SELECT round_id FROM signoff") == [view.id]
 
 
+@pytest.mark.variation
 def test_revision_sends_each_company_one_email_with_the_reason(letter):
     letter.send()
     revise(letter)
@@ -146,6 +151,7 @@ def test_revision_sends_each_company_one_email_with_the_reason(letter):
     assert "The board asked for more." in email
 
 
+@pytest.mark.variation
 def test_first_vote_shows_reason_for_changes_since_circulated_draft(app, letter):
     circulate(letter)
     revise(letter)
@@ -155,6 +161,7 @@ def test_first_vote_shows_reason_for_changes_since_circulated_draft(app, letter)
     assert "asked to comment on revision 1. Changes and reasonsThe board asked for more." in Visitor(app).text
 
 
+@pytest.mark.variation
 def test_answer_submitted_after_recirculation_is_redisplayed(app, letter):
     letter.send()
     jane = Visitor(app)
@@ -165,6 +172,7 @@ def test_answer_submitted_after_recirculation_is_redisplayed(app, letter):
     assert "Head of Licensing" in jane.text
 
 
+@pytest.mark.variation
 def test_link_stored_by_version_0_2_opens_the_latest_round(app, letter):
     letter.send()
     execute(sa.update(SignatureRequest).values(letter_id=None, link_id=None))
@@ -175,6 +183,7 @@ def test_link_stored_by_version_0_2_opens_the_latest_round(app, letter):
     assert "cut the fees" in jane.open(jane.link).text
 
 
+@pytest.mark.variation
 def test_simple_letter_sends_only_request_code_and_receipt_before_issue(app, letter):
     view = letter.send(rule="1")
     Visitor(app).sign()
@@ -202,12 +211,14 @@ def test_replaced_signer_loses_links_and_session_at_every_stage(app, letter, sta
     assert Visitor(app, address).start_session().status == 200
 
 
+@pytest.mark.variation
 def test_signer_replaced_on_review_page_loses_link(app, letter):
     jane = go_to_stage(app, letter, "comments")
     letter.send(LINES.replace("Jane Smith", "Noah Kim"))
     assert jane.open(jane.link).status == 404
 
 
+@pytest.mark.variation
 def test_receipt_names_current_signer_when_email_address_is_shared(app, letter):
     letter.send()
     Visitor(app).start_session()
@@ -217,6 +228,7 @@ def test_receipt_names_current_signer_when_email_address_is_shared(app, letter):
     assert "Jane Smith" not in receipt
 
 
+@pytest.mark.variation
 def test_resent_link_hides_declared_title_and_old_link_offers_replacement(app, letter):
     jane = go_to_stage(app, letter, "vote")
     manage(letter, requests.resend_request)
@@ -234,6 +246,7 @@ def test_link_resent_60_days_after_vote_still_works(app, letter):
         assert "Receipt" in Visitor(app).start_session().text
 
 
+@pytest.mark.variation
 def test_expired_link_can_request_replacement_but_stays_expired(app, letter):
     circulate(letter)
     with time_machine.travel(letter.staff.at + timedelta(days=40)):
@@ -267,6 +280,7 @@ def test_code_session_cannot_access_works_or_sign_after_strict_revision(app, let
     assert "Approve and sign" not in jane.open(jane.link).text
 
 
+@pytest.mark.variation
 def test_raising_campaign_to_strict_blocks_works_but_not_receipt_for_code_session(app, letter):
     jane = go_to_stage(app, letter, "carried")
     receipt, works = jane.path, f"/campaigns/{letter.letter.campaign_id}/works"
@@ -281,6 +295,7 @@ def test_raising_campaign_to_strict_blocks_works_but_not_receipt_for_code_sessio
 # --- Settings that need accounts ---
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("setting", "warning", "role"),
     [("two_people", "a colleague must prepare", "manager"), ("second_factor_for_all", "two-step", "viewer")],

@@ -92,6 +92,7 @@ def test_review_offers_annex_after_a_check_and_freezes_the_list_that_it_showed(l
     assert "published_list" not in restrict_to_supporter(view).frame
 
 
+@pytest.mark.variation
 def test_check_adds_no_annex_without_the_option(letter):  # noqa: F811
     check(letter)
     assert "published_list" not in letter.send().frame
@@ -118,6 +119,7 @@ def test_signer_sees_own_marks_and_only_matches_that_counted_at_sending_are_mark
     assert [work.title for work in schedule if work.in_published_list] == ["Found", "Early"]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("owners", [["Acme, Inc."], ["Acme, Inc.", "Delta GmbH"]])
 def test_joint_work_is_marked_only_if_it_counts_for_every_owner(letter, owners):  # noqa: F811
     signers = [submit(letter, company, "Shared") for company in ("Acme, Inc.", "Delta GmbH")]

@@ -51,6 +51,7 @@ def test_review_shows_guessed_language_and_freezes_correction(site, office):  # 
     }
 
 
+@pytest.mark.variation
 def test_unknown_country_stays_blank(site, office):  # noqa: F811
     site.post(office.staff, "/members/new", kind="company", name_en="Elm", weight="1", country="")
     data = b"Company name,Category\nFig,books\nElm,music"
@@ -78,6 +79,7 @@ def test_unknown_country_needs_no_confirmation(site, office):  # noqa: F811
     press(site, site.get(office.staff, review), 303, send="1", signatory_style="names", locations="y")
 
 
+@pytest.mark.variation
 def test_questionnaire_starts_in_english_only(office):
     assert db.read(get_wizard_state, office.staff, campaign_id=office.letter.campaign_id).languages == ("en",)
 

@@ -93,6 +93,7 @@ def test_equivalent_name_matches_member_and_similar_name_needs_confirmation(offi
         db.read(match_signers, office.staff, office.letter, [signer_for("Acme Oy")])
 
 
+@pytest.mark.variation
 def test_name_without_european_legal_form_matches_member(office):
     for name, short_name in (
         ("Imagens do Tejo, Lda.", "Imagens do Tejo"),
@@ -103,11 +104,13 @@ def test_name_without_european_legal_form_matches_member(office):
         assert inspect(office, signer_for(short_name))[0].key == member_id
 
 
+@pytest.mark.variation
 def test_signer_errors_name_the_invalid_field(office):
     _, match = inspect(office, signer_for("Fig Ltd"), Signer("Fig Limited", "Kim\u202e", "kim@"))
     assert [problem.where for problem in match.problems] == ["company", "name", "email"]
 
 
+@pytest.mark.variation
 def test_statement_count_does_not_depend_on_list_length(office):
     inspect(office, signer_for("Acme"))
     counts = []
@@ -118,6 +121,7 @@ def test_statement_count_does_not_depend_on_list_length(office):
     assert counts[0] == counts[1]
 
 
+@pytest.mark.variation
 def test_new_companies_differing_in_legal_form_become_separate_members_and_issuers(office):
     signers = [signer_for("Fig Ltd"), signer_for("Fig AB")]
     view = office.send(signers, issuers=[inspect(office, *signers)[1].key])
@@ -126,6 +130,7 @@ def test_new_companies_differing_in_legal_form_become_separate_members_and_issue
     assert list_issuer_ids(view.frame) == [swedish.member.id]
 
 
+@pytest.mark.variation
 def test_saved_signer_keeps_new_member_choice_and_request_language(office_on_each_database):
     office = office_on_each_database
     signers = (signer_for("Acme Oy", language="ja", is_new=True),)
@@ -146,6 +151,7 @@ def test_one_person_signs_for_two_companies_in_one_browser(app, office):
     assert (len(signed), set(signed)) == (2, set(office.column("SELECT member_id FROM roll_entry")))
 
 
+@pytest.mark.variation
 def test_review_reports_similar_member_that_was_created_later(site, office):  # noqa: F811
     db.run(sending.save_signers, office.staff, letter_id=office.letter.id, signers=[signer_for("Fig Ltd")])
     path = f"/drafts/{office.letter.id}/review"
@@ -156,6 +162,7 @@ def test_review_reports_similar_member_that_was_created_later(site, office):  # 
     assert '/signers">Check the companies' in page
 
 
+@pytest.mark.variation
 def test_api_creates_company_as_named_and_reports_similar_member(app, office):
     entry = {"company": "Acme Oy", "name": "Kim Vale", "email": JANE}
     deadline = (office.staff.at + timedelta(days=3)).isoformat()
@@ -169,6 +176,7 @@ def test_api_creates_company_as_named_and_reports_similar_member(app, office):
         assert (notice["code"], notice["examples"]) == ("similar_member", [office.members[name]])
 
 
+@pytest.mark.variation
 def test_api_reports_a_participant_that_has_nobody_to_ask(app, office):
     unasked = [office.members["Delta Ltd"]]
     db.run(invite_members, office.staff, campaign_id=office.letter.campaign_id, member_ids=unasked)

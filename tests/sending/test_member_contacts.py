@@ -36,6 +36,7 @@ def load_contact(member_id):
     return member.contact_name, member.contact_title, member.contact_email
 
 
+@pytest.mark.variation
 def test_pasted_contact_fills_signers(app, office):
     site, acme = Site(app, office), office.members["Acme, Inc."]
     assert "Either paste a list" in site.post(office.staff, "/members/import", 422).text
@@ -55,6 +56,7 @@ def test_pasted_contact_fills_signers(app, office):
     assert "Director" not in site.post(office.staff, path, 200, **button, **{f"name_{acme}": "Eve"}).text
 
 
+@pytest.mark.variation
 def test_later_choice_of_contact_or_signer_is_suggested(office_on_each_database):
     office = office_on_each_database
     office.send()
@@ -87,6 +89,7 @@ def test_clients_that_omit_the_name_and_title_keep_them(app, office):
     assert load_contact(acme.id) == ("Bob Ray", "Director", BOB)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("email", "expected"), [("", ("Bob Ray", "Director", BOB)), (EVE, ("", "", EVE))])
 def test_merge_moves_the_whole_contact_or_nothing(office, email, expected):
     duplicate, survivor = import_list(office.staff, f"{LINE}\nAcme Films,,,{email}")
@@ -97,6 +100,7 @@ def test_merge_moves_the_whole_contact_or_nothing(office, email, expected):
     assert load_contact(survivor.id) == expected
 
 
+@pytest.mark.variation
 def test_personal_data_export_includes_the_contact(office):
     (person,) = db.fetch(identity.get_people, [office.staff.person_id]).values()
     import_list(office.staff, LINE.replace(BOB, person.email))
@@ -104,6 +108,7 @@ def test_personal_data_export_includes_the_contact(office):
     assert entry["contact_title"] == "Director"
 
 
+@pytest.mark.variation
 def test_contact_who_was_never_asked_is_found_and_erased(office):
     (acme,), admin = import_list(office.staff), make_actor(Role.administrator)
     (person,) = (person for person in db.read(list_signers, admin) if person.email == BOB)
@@ -113,6 +118,7 @@ def test_contact_who_was_never_asked_is_found_and_erased(office):
     assert load_contact(acme.id) == ("", "", "")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("contact", "expected"), [(JANE, "ja"), (BOB, "en")])
 def test_request_to_the_contact_is_in_the_imported_language(office, contact, expected):
     sheet = f"Company\tContact\tEmail\tLanguage\nAcme, Inc.\tJo Ray\t{contact}\t"

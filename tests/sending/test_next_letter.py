@@ -66,6 +66,7 @@ def update_campaign(office, **changes):
     db.run(campaigns.update_campaign, office.staff, campaign_id=view.id, **values | changes)
 
 
+@pytest.mark.variation
 def test_copy_is_sent_in_three_submissions_with_settings_but_no_deadline_or_message(site, office):
     update_campaign(office, collects_works=True, letter_options=campaigns.LetterOptions(numbered=True))
     first = office.send(rule="unanimity", message="By Friday.", visibility=signoffs.Visibility.counts)
@@ -83,6 +84,7 @@ def test_copy_is_sent_in_three_submissions_with_settings_but_no_deadline_or_mess
     assert {(request.email, request.message) for request in sent} == {(BOB, ""), (YAMADA, "")}
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("change", ["left_at = created_at", "is_supporter = true"])
 def test_copy_lists_only_members(office, change):
     office.send()
@@ -91,6 +93,7 @@ def test_copy_lists_only_members(office, change):
     assert list_emails(copy(office)) == {JANE}
 
 
+@pytest.mark.variation
 def test_copy_lists_a_merged_company_once(office):
     view = office.send(f"Acme, Jane Smith, {JANE}\nDelta Ltd, Bob Ray, {BOB}")
     db.run(signoffs.cancel_round, office.staff, round_id=view.id, reason="Too early.")
@@ -100,6 +103,7 @@ def test_copy_lists_a_merged_company_once(office):
     assert list_emails(copy(office)) == {BOB}
 
 
+@pytest.mark.variation
 def test_copy_warns_of_a_name_that_is_not_public(site, office):
     office.edit("the fees", "the fees of Acme, Inc.")
     office.send()
@@ -109,6 +113,7 @@ def test_copy_warns_of_a_name_that_is_not_public(site, office):
     assert "which is not public" in site.get(office.staff, editor)
 
 
+@pytest.mark.variation
 def test_replaced_signer_does_not_return_through_an_older_case(office_on_each_database):
     office = office_on_each_database
     office.send(TITLED)
@@ -135,6 +140,7 @@ def test_imported_title_is_shown_on_company_page_and_does_not_pass_to_successor(
     assert table.signers[0].title == ""
 
 
+@pytest.mark.variation
 def test_planned_title_is_stored_and_erased(office):
     db.run(sending.save_signers, office.staff, letter_id=office.letter.id, signers=TITLED)
     assert (
@@ -159,6 +165,7 @@ def test_earlier_title_is_offered_only_after_the_code(app, office):
     assert visitor.page.xpath("//input[@name='title']/@value") == ["Head of Rights"]
 
 
+@pytest.mark.variation
 def test_replaced_signer_stays_the_contact_only_if_staff_entered_it(office_on_each_database):
     office = office_on_each_database
     lines = f"Acme, Jane Smith, legal@acme.example\nAozora, Taro Yamada, {YAMADA}"
@@ -169,6 +176,7 @@ def test_replaced_signer_stays_the_contact_only_if_staff_entered_it(office_on_ea
     assert ("legal@acme.example" in contacts, YAMADA in contacts) == (True, False)
 
 
+@pytest.mark.variation
 def test_title_follows_subject_until_staff_set_one(office):
     office.edit("Harbour fees", "Dock fees")
     assert get_campaign(office).title == {"en": "Dock fees"}
@@ -183,6 +191,7 @@ def test_title_follows_subject_until_staff_set_one(office):
     assert get_campaign(office).title == {"en": "Spring letter"}
 
 
+@pytest.mark.variation
 def test_campaign_created_before_its_letter_keeps_its_title(office):
     earlier = replace(office.staff, at=office.staff.at - timedelta(seconds=1))
     view = db.run(sending.create_campaign, earlier, addressee={"names": {}}, subject={"en": "Harbour fees"})
@@ -192,6 +201,7 @@ def test_campaign_created_before_its_letter_keeps_its_title(office):
     assert get_campaign(office).title == {"en": "Harbour fees"}
 
 
+@pytest.mark.variation
 def test_draft_discarded_from_status_cannot_be_copied(site, office):
     assert "Harbour fees · Ministry · " in site.get(office.staff, NEW)
     status, action = f"/campaigns/{office.letter.campaign_id}/status", f"/drafts/{office.letter.id}/abandon"
@@ -200,6 +210,7 @@ def test_draft_discarded_from_status_cannot_be_copied(site, office):
     assert "Harbour fees" not in site.get(office.staff, NEW)
 
 
+@pytest.mark.variation
 def test_back_and_reload_lead_to_the_same_draft(site, office):
     user = Secretary(site)
     first = user.start(text=FINISHED, form_id="first", copy="").submit().response.location
@@ -225,6 +236,7 @@ def test_options_about_the_recipient_are_copied_only_for_the_same_one(office, na
     )
 
 
+@pytest.mark.variation
 def test_review_warns_only_if_a_replaced_signer_is_typed_again(site, office):
     office.send()
     letter_id = copy(office).letter.id
@@ -235,6 +247,7 @@ def test_review_warns_only_if_a_replaced_signer_is_typed_again(site, office):
     assert f"({JANE}) is no longer the current signer" in site.get(office.staff, path)
 
 
+@pytest.mark.variation
 def test_retitling_locks_the_campaign_first(office):
     with record_locks() as saving:
         office.edit("Harbour fees", "Dock fees")

@@ -38,6 +38,7 @@ def test_letter_is_sent_through_letter_signers_and_review_pages(site, office):
     assert site.post(staff, f"{status}/signers", **fields, email="zoe@zenith.example").location == status
 
 
+@pytest.mark.variation
 def test_letter_that_would_reach_nobody_is_not_sent(site, office):
     staff, letter = office.staff, office.letter
     db.run(
@@ -62,6 +63,7 @@ def test_new_letter_needs_addressee_and_text_template_or_copy(site, office):
     assert site.client(office.staff).get(review).location == editor.replace("edit", "signers")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("start", "subject"), [("paste", "Pasted"), ("upload", "Uploaded")])
 def test_new_letter_ignores_fields_of_other_options(site, office, start, subject):
     file = (io.BytesIO(b"Re: Uploaded subject\n\nThe text."), "letter.txt")
@@ -70,6 +72,7 @@ def test_new_letter_ignores_fields_of_other_options(site, office, start, subject
     assert f"{subject} subject" in site.client(office.staff).get(signers.replace("signers", "edit")).text
 
 
+@pytest.mark.variation
 def test_upload_without_file_keeps_selected_option_and_pasted_text(site, office):
     page = site.post(office.staff, "/letters/new", 422, addressee="Labs", start="upload", text=LETTER).text
     assert "Choose a file." in page
@@ -113,6 +116,7 @@ def test_uploaded_and_picked_signers_survive_validation_errors(site, office):
     assert all(text in page for text in ("Bell, Book", 'value="Jane Smith"', 'value="legal@acme.example"'))
 
 
+@pytest.mark.variation
 def test_signers_form_accepts_fields_for_maximum_number_of_signers(site, office):
     ids = [f"{number:032x}" for number in range(MAX_SIGNERS)]
     fields = {"picked": ids, **{f"{field}_{id_}": "x" for field in ("name", "email") for id_ in ids}}
@@ -177,12 +181,14 @@ def test_notices_for_pasted_signers_must_be_acknowledged_alongside_upload(site, 
     site.post(office.staff, path, **fields)
 
 
+@pytest.mark.variation
 def test_choice_between_two_addresses_is_shown_before_saving(site, office):
     lines = "Asahi, Ito, info@asahi.example; ito@asahi.example"
     page = site.post(office.staff, f"/drafts/{office.letter.id}/signers", 200, lines=lines).text
     assert "Only Ito &lt;ito@asahi.example&gt; will be used." in page
 
 
+@pytest.mark.variation
 def test_letter_edited_after_review_must_be_reviewed_again(site, office):
     page = open_review(site)
     office.edit("keep", "raise")
@@ -247,6 +253,7 @@ def test_api_sends_letter_idempotently_and_adds_company(app, office):
     assert post(send, path, {**signer, "company": "Zenith"}).json["names"] == {"en": "Zenith"}
 
 
+@pytest.mark.variation
 def test_changed_column_mapping_is_previewed_before_signers_are_saved(site, office):
     path = f"/drafts/{office.letter.id}/signers"
     table = "Company,Lead,Email\nYuhi,佐藤 様,sato@yuhi.example".encode()
@@ -260,6 +267,7 @@ def test_changed_column_mapping_is_previewed_before_signers_are_saved(site, offi
     ]
 
 
+@pytest.mark.variation
 def test_stale_review_page_redisplays_message_after_letter_was_sent(site, office):
     page = open_review(site)
     press(site, page, 303, send="1")
@@ -268,6 +276,7 @@ def test_stale_review_page_redisplays_message_after_letter_was_sent(site, office
     assert "Please reply this week." in error_page
 
 
+@pytest.mark.variation
 def test_recirculating_unchanged_draft_reports_that_no_emails_were_sent(site, office):
     review = f"/drafts/{office.letter.id}/review"
     assert "Draft circulated" in site.get(office.staff, press(site, open_review(site), 303, circulate="1"))
@@ -275,6 +284,7 @@ def test_recirculating_unchanged_draft_reports_that_no_emails_were_sent(site, of
     assert "no emails were sent" in site.get(office.staff, location)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("origin", "status"), [("http://localhost", 409), ("http://elsewhere.example", 400)])
 def test_form_with_stale_csrf_token_can_be_resubmitted_only_from_same_origin(site, office, origin, status):
     client, path = site.client(office.staff), f"/drafts/{office.letter.id}/review"

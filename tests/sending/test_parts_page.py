@@ -38,10 +38,12 @@ def upload(text):
     return io.BytesIO(text.encode()), "towpaths.txt"
 
 
+@pytest.mark.variation
 def test_plain_letter_with_typed_recipient_skips_parts_page(user):
     assert user.start(303, text=LETTER, addressee="Ministry").response.location.endswith("/signers")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("start", ["paste", "upload"])
 def test_relabelled_parts_update_letter_text_and_fields_not_edited_by_user(user, office, start):
     user.start(start=start, text=FINISHED, file=upload(FINISHED))
@@ -55,6 +57,7 @@ def test_relabelled_parts_update_letter_text_and_fields_not_edited_by_user(user,
     assert "Tom Weir" not in user.client.get(user.response.location.replace("signers", "edit")).text
 
 
+@pytest.mark.variation
 def test_menus_are_collapsed_unless_a_guess_is_doubtful_or_being_corrected(user):
     assert "Change the parts" in user.start(text=FINISHED).page
     assert "<s>4 May 2026</s>" in user.page
@@ -62,11 +65,13 @@ def test_menus_are_collapsed_unless_a_guess_is_doubtful_or_being_corrected(user)
     assert "Change the parts" not in user.start(text=f"Hearing, 1 June 2026\n\n{FINISHED}").page
 
 
+@pytest.mark.variation
 def test_typed_recipient_overrides_detected_recipient_and_postal_address(user):
     addressee, _text = user.start(text=FINISHED, addressee="Ministry").submit().read_letter()
     assert (addressee["names"], addressee["address"]) == ({"en": "Ministry"}, {"en": []})
 
 
+@pytest.mark.variation
 def test_corrected_recipient_keeps_the_letters_address(user):
     addressee, _text = user.start(text=FINISHED).submit(addressee="The Canal Authority").read_letter()
     assert addressee["address"] == {"en": ["7 Lock Street"]}
@@ -89,6 +94,7 @@ def test_organisation_below_a_person_becomes_the_recipient(user):
     assert user.start(text=text).submit(addressee="").read_letter()[0]["person"] is None
 
 
+@pytest.mark.variation
 def test_association_is_not_offered_as_its_own_signer(user):
     name = db.read(lambda session, _: members.get_association(session), user.staff).names["en"]
     user.start(text=FINISHED.replace("Lapsed Locks Ltd", f"Lapsed Locks Ltd\n{name}")).submit()
@@ -96,12 +102,14 @@ def test_association_is_not_offered_as_its_own_signer(user):
     assert ("Lapsed Locks Ltd" in companies, name in companies) == (True, False)
 
 
+@pytest.mark.variation
 def test_missing_subject_must_be_entered_on_parts_page(user):
     user.start(start="upload", file=upload("Dear Sir,\n\nPlease wait."), addressee="Ministry")
     assert "Enter a subject" in user.submit(422).page
     assert user.submit(subject="Delay").read_letter()[1].startswith("# Delay\n")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("label", "error"), [("closing", "cannot be labelled"), ("x", "Select a label")])
 def test_impossible_label_is_rejected_and_other_input_is_kept(user, label, error):
     user.start(text=FINISHED).submit(422, part_1=label, part_2="body", subject="Moorings")
@@ -110,6 +118,7 @@ def test_impossible_label_is_rejected_and_other_input_is_kept(user, label, error
     assert user.submit(part_1="date").read_letter()[0]["names"] == {"en": "Canal Authority"}
 
 
+@pytest.mark.variation
 def test_back_keeps_the_editors_text_but_no_detected_value(user):
     document = json.dumps(source_to_json(FINISHED.replace("barges", "**barges**"), EditorMode.body))
     user.start(text_document=document).submit(200, back="1")
@@ -117,6 +126,7 @@ def test_back_keeps_the_editors_text_but_no_detected_value(user):
     assert "run **barges** on" in user.submit(200).submit().read_letter()[1]
 
 
+@pytest.mark.variation
 def test_expired_upload_must_be_chosen_again(user):
     user.start(start="upload", file=upload(FINISHED)).submit(422, staged_file=f"sha256:{'0' * 64}")
     assert "Upload it again." in user.page
@@ -127,12 +137,14 @@ def test_older_client_skips_parts_page_and_editor_shows_import_notice(site, offi
     assert "<q>4 May 2026</q>" in site.get(office.staff, signers.replace("signers", "edit"))
 
 
+@pytest.mark.variation
 def test_file_imported_into_existing_draft_is_reviewed_on_parts_page(user, office):
     user.start(path=f"/drafts/{office.letter.id}/edit", file=upload(FINISHED), **{"import": "review"})
     text = user.submit(200, part_1="reference").fields["text_en"]
     assert ("4 May 2026 {.reference}" in text, "Tom Weir" in text) == (True, False)
 
 
+@pytest.mark.variation
 def test_copy_without_a_recipient_keeps_the_earlier_one(user, office):
     assert user.start(303, start="copy", copy=office.letter.id).read_letter()[0]["names"] == {
         "en": "Ministry"
@@ -187,6 +199,7 @@ def test_blocks_are_joined_and_split_and_keep_their_labels(user):
     assert "Please wait. We are late.\n\nDo call.\n\nWe can meet. {.enclosure}" in text
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("label", ["body", "signature"])
 def test_review_does_not_repeat_a_doubt_about_a_kept_or_relabelled_line(user, label):
     assert "Check this label" in user.start(text="Re: Locks\n\nPlease wait for us.\n\nBargefolk").page
@@ -209,6 +222,7 @@ def paste(user, notices, status=200, **fields):
     return user.start(status, text_document=document, paste_notices=notices, **fields)
 
 
+@pytest.mark.variation
 def test_paste_notices_reach_parts_page_and_review_but_not_the_letter(user):
     parts = paste(user, f"comments=<b>Settle%00&image=&hidden_text={'x' * 400}").page
     token = user.fields["csrf_token"]
@@ -225,12 +239,14 @@ def test_paste_notices_reach_parts_page_and_review_but_not_the_letter(user):
     assert f"<q>{'x' * 300}…</q>" in review
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("notices", ["unknown=x", "image=&" * 5_001], ids=["unknown", "too many"])
 def test_invalid_paste_notices_are_rejected_and_the_text_is_kept(user, notices):
     assert "when pasting could not be read" in paste(user, notices, 422).page
     assert "barges" in user.submit(200).submit().read_letter()[1]
 
 
+@pytest.mark.variation
 def test_paste_notices_do_not_apply_to_an_upload(user):
     paste(user, "comments=Settle", start="upload", file=upload(FINISHED))
     assert "Comments were removed." not in user.page

@@ -75,6 +75,7 @@ def test_name_and_title_can_be_given_for_english_readers():
     assert (signer["latin_name"], signer["title"]) == ("Ichiro Aoki", {"ja": "社長", "en": "President"})
 
 
+@pytest.mark.variation
 def test_joint_issuer_prints_its_president_and_the_evidence_names_who_acted(app, site, office, visit):  # noqa: F811
     view = office.send(rule="1", issuers=[office.members["Acme, Inc."]])
     jane = visit().press("Approve and sign", title="Counsel", printed_name="Ada Quill")
@@ -123,6 +124,7 @@ def test_prepared_answer_offers_its_name_to_the_signer(office, visit):  # noqa: 
     assert "Prepared by" in receipt
 
 
+@pytest.mark.variation
 def test_resubmitted_form_with_another_name_is_not_taken_for_a_repeat(office, visit):  # noqa: F811
     office.send(letter_options=SIGNERS)
     jane = visit().start_session()
@@ -137,6 +139,7 @@ def test_details_that_name_a_hidden_company_are_omitted(app, office, visit):  # 
     assert "signer" not in list_signatories(app, office)[0]
 
 
+@pytest.mark.variation
 def test_supporter_prints_another_name_that_staff_have_seen(app, site, office):  # noqa: F811
     visitor = sign_on.Visitor(app, sign_on.open_link(office, letter_options=SIGNERS))
     visitor.ask(422, printed_name="Ada Quill")

@@ -11,6 +11,8 @@ from tests.sending.test_without_mail_server import enter_server
 from tests.signoffs.rounds.review_form import read_review_form
 from tests.support.scenarios.office import LETTER
 
+pytestmark = pytest.mark.variation
+
 LOCAL_LINKS = "Members cannot open your links"
 
 

@@ -38,6 +38,7 @@ def list_mail(office):
     return sorted(office.column("SELECT template FROM message WHERE recipient <> 'sam@ha.example'"))
 
 
+@pytest.mark.variation
 def test_sole_staff_user_sends_letter_without_step_up(office):
     view = office.send(act=replace(office.staff, proof=None), seen=office.review().digest)
     roll = get_roll(office, view)
@@ -46,6 +47,7 @@ def test_sole_staff_user_sends_letter_without_step_up(office):
     assert list_mail(office) == ["signoffs/request"] * 2
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("name", "stored"), [("Hal Wood", "hal@ochre.example"), ("Hal Stone", "")])
 def test_sending_fills_in_the_missing_address_of_the_same_contact(office, name, stored):
     row = members.MemberRow(names={"en": "Ochre"}, country="AU", contact_name="Hal Wood")
@@ -66,6 +68,7 @@ def test_concurrent_sends_open_one_round(office_on_each_database):
         office.send("Zenith Oy, Zoe Berg, zoe@zenith.example")
 
 
+@pytest.mark.variation
 def test_sending_is_rejected_if_signers_or_text_changed_since_review(office):
     reviewed_digest = office.review().digest
     with pytest.raises(StaleDataError):
@@ -99,11 +102,13 @@ def test_every_invalid_signer_line_is_reported(office):
     assert [str(problem.location) for problem in raised.value.problems] == [f"Line {n}" for n in (1, 3, 4, 5)]
 
 
+@pytest.mark.variation
 def test_rule_can_name_company_that_is_not_yet_a_member(office):
     view = office.send(rule={"kind": "must_include", "members": [office.review().matches[1].key]})
     assert view.rule["condition"]["members"] == [get_roll(office, view)[1].member_id]
 
 
+@pytest.mark.variation
 def test_sending_new_revision_replaces_vote_and_reuses_signers(office_on_each_database):
     office = office_on_each_database
     db.run(
@@ -122,6 +127,7 @@ def test_sending_new_revision_replaces_vote_and_reuses_signers(office_on_each_da
     assert list_mail(office).count("signoffs/request") == 4
 
 
+@pytest.mark.variation
 def test_sending_updates_campaign_title_from_edited_subject(office):
     office.edit("Harbour fees", "Port fees")
     view = office.send()
@@ -155,6 +161,7 @@ def test_sending_or_circulating_at_strict_assurance_needs_step_up(office):
     assert len(office.column("SELECT id FROM member")) == 4
 
 
+@pytest.mark.variation
 def test_company_added_to_open_vote_is_timestamped_logged_and_counted(office_on_each_database):
     office = office_on_each_database
     opened = office.send()
@@ -168,6 +175,7 @@ def test_company_added_to_open_vote_is_timestamped_logged_and_counted(office_on_
     assert (line, list_mail(office)) == (roll[2], ["signoffs/request"] * 3)
 
 
+@pytest.mark.variation
 def test_adding_company_to_vote_is_rejected_if_duplicate_late_or_unauthorized(office):
     view = office.send()
     with pytest.raises(Conflict, match="already been asked"):
@@ -207,6 +215,7 @@ def test_sending_to_more_signers_than_the_limit_is_rejected(office):
     assert list_mail(office) == []
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("name", "email", "expected"),
     [

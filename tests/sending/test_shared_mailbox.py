@@ -45,6 +45,7 @@ def test_reader_gives_a_name_that_is_recorded_and_offered_only_after_a_code(app,
     assert list_names(office)[1:] == [("Tom Ash", "Tom Ash")]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("name", [" ", "Ida\u202e"])
 def test_signed_in_reader_cannot_sign_without_a_valid_name(app, office, signers, name):
     reader = Visitor(app, INFO).start_session()
@@ -54,12 +55,14 @@ def test_signed_in_reader_cannot_sign_without_a_valid_name(app, office, signers,
     assert office.column("SELECT decision FROM signoff") == ["decline"]
 
 
+@pytest.mark.variation
 def test_named_signer_cannot_sign_under_another_name(app, office):
     office.send(letter_options=LetterOptions(signatories=SignatoryStyle.signers))
     Visitor(app).start_session().press("Approve and sign", signer_name="Tom Ash", **ANSWER)
     assert list_names(office) == [("Jane Smith", "Jane Smith")]
 
 
+@pytest.mark.variation
 def test_successor_without_a_name_does_not_get_the_leavers(office):
     set_contact(office, JANE)
     office.send()
@@ -70,6 +73,7 @@ def test_successor_without_a_name_does_not_get_the_leavers(office):
     assert (get_signer(office).name, get_signer(office).email) == ("", INFO)
 
 
+@pytest.mark.variation
 def test_list_of_companies_and_addresses_needs_no_names(office):
     office.send(f"Company,Email\nAcme,{INFO}")
     assert (get_signer(office).name, get_signer(office).email) == ("", INFO)

@@ -45,6 +45,7 @@ def visitor(app, path):
     return Visitor(app, path)
 
 
+@pytest.mark.variation
 def test_visitor_asks_to_sign_with_three_pages_two_submissions_and_one_code(visitor, office):
     page = visitor.response.text
     assert all(text in page for text in ("keep the fees", "Open to ports.", "you have authority to act"))
@@ -88,11 +89,13 @@ def test_changing_the_answer_updates_the_request_and_keeps_its_logo(app, office)
     assert office.column("SELECT location FROM sign_on_request WHERE logo LIKE '%width%'") == ["Nelson"]
 
 
+@pytest.mark.variation
 def test_sign_on_page_sets_noindex_and_restrictive_referrer_policy(visitor):
     assert visitor.response.headers["X-Robots-Tag"] == "noindex, nofollow"
     assert visitor.response.headers["Referrer-Policy"] in {"no-referrer", "strict-origin"}
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("change", [links.close_link, links.replace_link])
 def test_closed_or_replaced_link_returns_404_and_confirms_nothing(app, office, path, visitor, change):
     visitor.ask()
@@ -104,6 +107,7 @@ def test_closed_or_replaced_link_returns_404_and_confirms_nothing(app, office, p
     assert list_states(office) == ["unconfirmed"]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("kind", "email", "address"),
     [
@@ -125,6 +129,7 @@ def test_requests_are_rate_limited(app, office, path, monkeypatch, kind, email, 
         Visitor(app, path, "192.0.2.3").ask(email="third@tide.example")
 
 
+@pytest.mark.variation
 def test_full_queue_rejects_new_requests_and_confirmations(app, office, path, monkeypatch):
     monkeypatch.setattr(requests, "MAX_PENDING", 1)
     first, second = Visitor(app, path), Visitor(app, path)
@@ -136,6 +141,7 @@ def test_full_queue_rejects_new_requests_and_confirmations(app, office, path, mo
     assert list_states(office) == ["pending", "unconfirmed"]
 
 
+@pytest.mark.variation
 def test_wrong_codes_are_rejected_and_counted_towards_rate_limit(visitor, office):
     visitor.ask()
     for _ in range(5):
@@ -166,6 +172,7 @@ def test_reopened_link_has_the_request_until_it_is_confirmed(visitor, path):
     assert "Harbourmaster" not in visitor.client.get(path).text
 
 
+@pytest.mark.variation
 def test_browsers_share_three_codes_and_using_one_ends_all(app, office, path):
     visitors = [Visitor(app, path) for _ in range(4)]
     for visitor in visitors:
@@ -177,6 +184,7 @@ def test_browsers_share_three_codes_and_using_one_ends_all(app, office, path):
     visitors[2].submit(422, email_code=sent[2])
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("is_same_browser", [True, False])
 def test_code_does_not_confirm_another_address(app, visitor, path, is_same_browser):
     visitor.ask(email="mere@strasse.example")
@@ -188,6 +196,7 @@ def test_code_does_not_confirm_another_address(app, visitor, path, is_same_brows
     visitor.submit(422, email_code=read_codes()[0])
 
 
+@pytest.mark.variation
 def test_typed_text_is_in_neither_code_email_nor_log(visitor, office):
     visitor.ask()
     visitor.confirm()
@@ -195,6 +204,7 @@ def test_typed_text_is_in_neither_code_email_nor_log(visitor, office):
     assert not [word for word in ("Tide", "Wellington", "Mere", "Harbourmaster", "tide.") if word in stored]
 
 
+@pytest.mark.variation
 def test_response_is_the_same_for_a_member_and_an_unknown_organisation(app, path):
     def list_pages(organisation, email):
         visitor = Visitor(app, path)
@@ -205,6 +215,7 @@ def test_response_is_the_same_for_a_member_and_an_unknown_organisation(app, path
     assert list_pages("Acme, Inc.", "jane@acme.example") == list_pages("Tide Trust", "mere@tide.example")
 
 
+@pytest.mark.variation
 def test_unconfirmed_requests_expire_after_a_day_and_rejected_ones_after_retention(app, office, path):
     for name in ("pending", "rejected", "unconfirmed"):
         visitor = Visitor(app, path)
@@ -222,6 +233,7 @@ def test_unconfirmed_requests_expire_after_a_day_and_rejected_ones_after_retenti
         assert list_states(office) == ["pending", "rejected", "unconfirmed"][:remaining]
 
 
+@pytest.mark.variation
 def test_form_preselects_no_naming_and_keeps_input_when_language_changes(office, visitor):
     page = Page(visitor.client, visitor.response)
     assert page.value("naming") is None
@@ -245,6 +257,7 @@ def test_naming_choice_of_lapsed_request_limits_the_next_one(app, office, path, 
     assert supporter.signoff.consents.naming == "unnamed"
 
 
+@pytest.mark.variation
 def test_member_is_offered_the_choice_that_its_signer_made_through_the_link(office, visitor):
     visitor.ask(email="jane@acme.example", naming="unnamed")
     lookup = (get_last_consents, office.letter.id, office.members["Acme, Inc."])
@@ -269,6 +282,7 @@ def test_revision_lapses_pending_request_and_blocks_confirming_the_old_text(app,
     assert list_states(office) == ["lapsed", "unconfirmed"]
 
 
+@pytest.mark.variation
 def test_pending_request_keeps_signing_open_after_link_is_closed(visitor, office):
     visitor.ask()
     visitor.confirm()
@@ -276,6 +290,7 @@ def test_pending_request_keeps_signing_open_after_link_is_closed(visitor, office
     assert db.read(lambda session, _act: expects_supporters(session, office.letter.id), office.staff)
 
 
+@pytest.mark.variation
 def test_sender_of_request_can_be_found_and_erased(visitor, office):
     visitor.ask()
     visitor.confirm()
@@ -285,6 +300,7 @@ def test_sender_of_request_can_be_found_and_erased(visitor, office):
     assert not list_states(office)
 
 
+@pytest.mark.variation
 def test_pasted_invisible_characters_are_removed_and_a_spelling_keeps_its_joiner(app, office, path):
     persian = "کتاب\u200cهای دریا"
     Visitor(app, path).ask(422, organisation="Ti\u202ede")
@@ -292,6 +308,7 @@ def test_pasted_invisible_characters_are_removed_and_a_spelling_keeps_its_joiner
     assert office.column("SELECT organisation || title FROM sign_on_request") == [f"{persian}Harbourmaster"]
 
 
+@pytest.mark.variation
 def test_oversized_logo_is_reported_on_the_form(app, path, monkeypatch):
     monkeypatch.setattr(requests, "get_signatory_style", lambda _frame: "logos")
     page = Visitor(app, path).ask(422, logo=(io.BytesIO(bytes(13 << 20)), "photo.png"))
@@ -299,6 +316,7 @@ def test_oversized_logo_is_reported_on_the_form(app, path, monkeypatch):
     assert "Harbourmaster" in page
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("ending", ["lapsed", "cancelled"])
 def test_supporter_is_told_that_signing_ended_but_not_why(visitor, office, ending):
     visitor.ask()

@@ -20,6 +20,7 @@ def send_with_link_only(site, office):  # noqa: F811
     return press(site, site.get(office.staff, review), 303, send="1")
 
 
+@pytest.mark.variation
 def test_link_is_off_by_default(site, office):  # noqa: F811
     status = press(site, open_review(site), 303, send="1")
     assert get_link(office) is None
@@ -73,6 +74,7 @@ def test_review_warns_of_lapsing_request_and_replaced_link_is_not_given_out(site
     assert all("If you still wish to sign" in text for text in (email, status))
 
 
+@pytest.mark.variation
 def test_unchanged_letter_is_sent_again_without_lapsing_or_warning(site, office):  # noqa: F811
     round_id = press(site, open_review(site), 303, send="1", sign_on="y").rpartition("/")[2]
     visitor = Visitor(site.app, get_link(office).path)
@@ -93,12 +95,14 @@ def test_sign_on_page_hides_letter_and_reason_after_round_is_cancelled(site, off
     assert not any(text in page for text in ("Second thoughts.", "keep the fees"))
 
 
+@pytest.mark.variation
 def test_sign_on_link_is_rejected_at_strict_assurance(site, office):  # noqa: F811
     page = press(site, open_review(site), 409, send="1", sign_on="y", strict="y", eligibility="Ports only.")
     assert all(text in page for text in ("not available at the “Strict”", "Ports only."))
     assert not office.column("SELECT id FROM round")
 
 
+@pytest.mark.variation
 def test_letter_without_invited_signers_has_no_minimum(site, office):  # noqa: F811
     status = send_with_link_only(site, office)
     view = db.read(signoffs.get_round, office.staff, round_id=status.rpartition("/")[2])

@@ -56,6 +56,7 @@ def test_free_mail_is_recognised_by_provider(domain, expected):
     assert is_free_mail(f"pat@{domain}") is expected
 
 
+@pytest.mark.variation
 def test_requests_are_flagged_as_duplicate_member_free_mail_or_outdated(desk):
     desk.accept(desk.ask("Tidewater Society"))
     desk.ask("Plain Guild", "Lantern Writers", "Lantern Writer Ltd", "Tidewater Society Ltd", "ACME")
@@ -74,6 +75,7 @@ def test_requests_are_flagged_as_duplicate_member_free_mail_or_outdated(desk):
     }
 
 
+@pytest.mark.variation
 def test_accepting_skips_duplicate_member_and_outdated_requests(desk):
     first, *others = desk.ask("Nova", "NOVA Ltd", "Acme Incorporated")
     others += desk.ask("Old News", revision_digest="sha256:" + "0" * 64)
@@ -92,6 +94,7 @@ def test_concurrent_reviewers_add_an_organisation_once(office_on_each_database):
     assert sum(len(outcome.decided) for outcome in outcomes) == len(desk.supporters) == 1
 
 
+@pytest.mark.variation
 def test_only_case_staff_decide_and_members_cannot_list(desk):
     auditor = replace(desk.staff, roles=frozenset({Role.auditor}))
     with pytest.raises(Forbidden):
@@ -114,6 +117,7 @@ def test_accept_all_leaves_flagged_and_unseen_requests(app, desk):
     assert "/sign/" in desk.read_email(app, "pat@nova.example").text
 
 
+@pytest.mark.variation
 def test_rejection_repeats_nothing_that_the_visitor_typed(app, desk):
     assert "Select at least one request." in desk.post(app, reject="yes")
     page = desk.post(app, reject="yes", request=desk.ask("Buy Pills", email="pat@pills.example"))
@@ -125,6 +129,7 @@ def test_rejection_repeats_nothing_that_the_visitor_typed(app, desk):
         assert typed not in f"{page}{email.text}{stored}"
 
 
+@pytest.mark.variation
 def test_request_is_accepted_as_member_answer_only_for_unanswered_member_on_roll(app, desk):
     (first,), (second, delta) = desk.ask("Acme", email="pat@other.example"), desk.ask("Acme", "Delta GmbH")
     acme = desk.office.members["Acme, Inc."]
@@ -246,6 +251,7 @@ def test_voided_supporter_does_not_block_its_organisation(desk):
     assert desk.supporters == ["Nova"]
 
 
+@pytest.mark.variation
 def test_request_with_voided_name_or_address_is_flagged_after_resending(app, desk):
     desk.accept(desk.ask("Nova", email="pat@nova.example"))
     signoff_id = desk.queue.supporters[0].signoff.id
@@ -357,6 +363,7 @@ def test_sealed_supporter_that_signs_as_a_late_member_is_reported(app, desk, ema
 SAME_ADDRESS = {"email": "pat@nova.example", "email_key": "pat@nova.example"}
 
 
+@pytest.mark.variation
 def test_staff_and_visitor_are_told_that_a_narrower_choice_applies(app, desk):
     desk.ask("Nova", naming="unnamed", state="lapsed", **SAME_ADDRESS)
     ids, note = desk.ask("Nova", **SAME_ADDRESS), "applies instead: Counted but not named"
@@ -382,6 +389,7 @@ def test_later_request_narrows_a_members_signature(app, desk):
     assert "Later choice" in str(desk.office.column("SELECT record FROM letter_issue"))
 
 
+@pytest.mark.variation
 def test_former_signer_cannot_narrow_a_members_signature(desk):
     desk.close()
     with db.transaction() as session:
@@ -412,6 +420,7 @@ def test_second_request_narrows_a_signature_until_it_is_issued(app, desk):
         assert part in text
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("decide", "is_erased"),
     [(review.reject_requests, True), (review.reject_requests, False), (review.accept_requests, True)],
@@ -429,6 +438,7 @@ def test_narrower_choice_outlasts_its_request(desk, decide, is_erased):
     assert {row.as_json()["naming"] for row in desk.queue.rows} == {"unnamed"}
 
 
+@pytest.mark.variation
 def test_voided_signers_address_is_not_suggested(desk):
     desk.answer_for_acme(*desk.ask("Acme", email="jane@acme.example"))
     db.run(

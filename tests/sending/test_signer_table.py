@@ -48,16 +48,19 @@ def upload(text):
     return io.BytesIO(text.encode()), "signers.csv"
 
 
+@pytest.mark.variation
 def test_list_of_known_members_goes_straight_to_review(user):
     assert user.send(303, lines=ACME).response.location.endswith("/review")
 
 
+@pytest.mark.variation
 def test_older_client_that_echoes_hidden_fields_replaces_list_without_preview(user):
     user.send(303, lines=ACME).reopen()
     user.submit(303, lines=YUHI)
     assert [signer.company for signer in user.saved] == ["Yuhi Ltd"]
 
 
+@pytest.mark.variation
 def test_new_company_is_shown_before_saving_and_saved_list_can_be_extended(user):
     assert "New company" in user.send(lines=YUHI).page
     assert (user.saved, user.fields["lines"]) == ((), "")
@@ -67,6 +70,7 @@ def test_new_company_is_shown_before_saving_and_saved_list_can_be_extended(user)
     assert [signer.name for signer in user.saved] == ["Gen Sato", "Jane Smith"]
 
 
+@pytest.mark.variation
 def test_edit_that_changes_match_is_shown_before_saving(user):
     page = user.send(lines=YUHI).send(company_0="Delta GmbH").page
     assert all(text in page for text in ("Member: Delta GmbH", "The match has changed in 1 row"))
@@ -109,12 +113,14 @@ def test_unreadable_input_loses_neither_text_nor_rows_and_can_be_withdrawn(user)
     assert [signer.name for signer in user.saved] == ["Gen Ito"]
 
 
+@pytest.mark.variation
 def test_select_all_adds_unlisted_members_and_remove_all_empties_table(user):
     user.send(lines=ACME, update_table="1").send(select_all="1")
     assert sorted(user.column("company")) == ["Acme, Inc.", "Delta GmbH", "Delta Ltd"]
     assert user.send(remove_all="1").send(422).column("company") == []
 
 
+@pytest.mark.variation
 def test_altered_table_is_rejected(user):
     assert "could not be read" in user.send(lines=YUHI).send(422, rows="[]").page
 
@@ -132,6 +138,7 @@ def test_longest_list_is_paged_with_errors_first_and_saved_in_its_own_order(user
     assert (len(saved), saved[98].name, saved[-2].email) == (MAX_SIGNERS, "Gen Ito", "bo@last.example")
 
 
+@pytest.mark.variation
 def test_lapsed_member_is_skipped_until_included(user):
     user.send(lines=f"Company; Name; Email; Status\n{ACME}; Lapsed\n{YUHI}; Active")
     assert "The status is “Lapsed”" in user.page
@@ -140,6 +147,7 @@ def test_lapsed_member_is_skipped_until_included(user):
     assert len(user.saved) == 2
 
 
+@pytest.mark.variation
 def test_company_column_is_asked_for_and_saved_for_same_headings(user):
     text = "Region,Label,Name,Email\nNorth,Jay Studio,Hal Moss,hal@jay.example"
     assert "Which column has the company names?" in user.send(422, lines=text).page

@@ -20,6 +20,7 @@ def is_statement(office):
     return db.read(campaigns.get_campaign, office.staff, office.letter.campaign_id).is_statement
 
 
+@pytest.mark.variation
 def test_letter_cannot_become_a_statement_until_signing_is_cancelled(office_on_each_database):
     office = office_on_each_database
     view = office.send()
@@ -30,6 +31,7 @@ def test_letter_cannot_become_a_statement_until_signing_is_cancelled(office_on_e
     assert is_statement(office)
 
 
+@pytest.mark.variation
 def test_settings_page_makes_a_statement_only_if_the_box_is_ticked(site, office):  # noqa: F811
     path, fields = f"/campaigns/{office.letter.campaign_id}/edit", {"title_en": "T", "order_rule": "gojuon"}
     assert "Enter the recipient’s name." in site.post(office.staff, path, 422, **fields, addressee_en="").text

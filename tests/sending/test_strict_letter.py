@@ -84,6 +84,7 @@ def test_extension_notice_opens_invitation_and_warns_against_forwarding(app, off
     assert not can_enrol(first)
 
 
+@pytest.mark.variation
 def test_notice_after_signing_has_ended_does_not_open_invitation(office, vote):
     signer = db.fetch(list_letter_signers, vote.letter_id, office.members.values())[office.members[ACME]]
     secret = db.run(build_link_secret, replace(office.staff, at=vote.deadline), recipient=signer)
@@ -102,6 +103,7 @@ def test_signer_enrols_once_through_either_of_two_letters(office, vote, used):
     assert not any(map(can_enrol, tokens))
 
 
+@pytest.mark.variation
 def test_account_holder_accepts_invitation_of_another_company(app, office, vote):
     first = find_token()
     start_next_letter(office)
@@ -118,6 +120,7 @@ def test_switching_to_strict_revokes_invitations_without_an_account(app, office)
     assert set(office.column("SELECT state FROM invitation")) == {"revoked"}
 
 
+@pytest.mark.variation
 def test_declined_invitation_needs_no_attention_after_a_new_one(office, vote):
     db.run(members.decline_invitation, anonymous_actor(), token=find_token(), reason="")
     assert db.read(members.list_invitations_needing_action, office.staff)
@@ -126,6 +129,7 @@ def test_declined_invitation_needs_no_attention_after_a_new_one(office, vote):
     assert not db.read(members.list_invitations_needing_action, office.staff)
 
 
+@pytest.mark.variation
 def test_review_mentions_accounts_only_if_a_signer_has_none(office, vote):
     enrol(find_token())
     start_next_letter(office)
@@ -145,6 +149,7 @@ def test_review_says_that_staff_declare_authority_only_at_strict(site, level):  
     assert "staff declare or verify their signing authority" in page
 
 
+@pytest.mark.variation
 def test_older_link_offers_a_new_one_that_enrols(app, office, vote):
     first, client = find_token(), app.test_client()
     db.run(renew_link, anonymous_actor(), token=first)

@@ -17,6 +17,8 @@ from tests.sending.secretary import NEW
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.voting_site import Site
 
+pytestmark = pytest.mark.variation
+
 BOB, EVE = "bob@acme.example", "eve@acme.example"
 
 

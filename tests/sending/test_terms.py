@@ -15,6 +15,8 @@ from tests.sending.review_page import open_review, press, site  # noqa: F401 - a
 from tests.sending.sent_rounds import list_rounds
 from tests.signoffs.rounds.review_form import read_review_form
 
+pytestmark = pytest.mark.variation
+
 TERMS = {"abstentions": "ignored", "reservations": "hold", "visibility": "names"}
 CUSTOM = {
     "threshold": "custom",

@@ -54,6 +54,7 @@ def test_choices_survive_a_revision_and_follow_a_changed_date(site, office, page
     ]
 
 
+@pytest.mark.variation
 def test_impossible_deadline_is_refused_and_nothing_is_lost(site, office, page):  # noqa: F811
     key = read_review_form(page)["track"][1]
     for day in ("2020-01-01", "2099-02-30"):
@@ -64,6 +65,7 @@ def test_impossible_deadline_is_refused_and_nothing_is_lost(site, office, page):
     assert list_demands(office) == [(2, "Freeze the fees.", None)]
 
 
+@pytest.mark.variation
 def test_program_that_omits_the_offer_tracks_nothing(site, office, page):  # noqa: F811
     omitted = {name: [] for name in read_review_form(page) if name.startswith(("track", "due_", "stated_"))}
     press(site, page, 303, send="1", **omitted)
@@ -90,6 +92,7 @@ def test_pasted_deadline_mark_makes_its_list_demands(markdown):
     assert [(d.number, d.text, d.deadline) for d in demands] == [(1, "Stop.", None), (2, "Reply.", REPLY[2])]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "second", ["２．2027年2月5日まで", "2.2027年2月5日まで", "２．２月末まで", "２．30日以内"]
 )

@@ -34,6 +34,7 @@ def invite_and_publish(office):
     )
 
 
+@pytest.mark.variation
 def test_review_sends_typed_signatories_only_when_confirmed(site, office):  # noqa: F811
     assert CHECKBOX not in open_review(site)
     type_signatories(office)
@@ -65,6 +66,7 @@ def test_new_round_page_needs_someone_to_ask_and_typed_signatories_confirmed(sit
     assert office.column("SELECT member_id FROM roll_entry") == [acme]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("route", ["send", "rounds"])
 def test_api_reports_typed_signatories_or_rejects_them_on_request(app, office, route):
     type_signatories(office)

@@ -5,6 +5,8 @@ import pytest
 from tests.sending.review_page import click, open_review, site  # noqa: F401 - a fixture
 from tests.signoffs.rounds.review_form import read_review_form
 
+pytestmark = pytest.mark.variation
+
 
 @pytest.fixture
 def staff(site, office):  # noqa: F811

@@ -100,6 +100,7 @@ def test_draft_asks_the_successor_after_showing_review_again(staff, page):
     assert (staff.signers, read_mail(IDA)) == ((BO, BO), [])
 
 
+@pytest.mark.variation
 def test_signers_page_left_open_does_not_store_a_removed_person(staff):
     page = staff.plan().get(f"{staff.draft}/signers")
     staff.edit("remove", IDA, successor="typed", name="Bo Ek", email=BO)
@@ -115,6 +116,7 @@ def test_typed_person_who_is_removed_leaves_the_row_empty(staff):
     assert staff.plan("Cy Law", CY).planned == CY
 
 
+@pytest.mark.variation
 def test_typed_person_who_has_since_lost_the_case_leaves_the_row_empty(staff):
     staff.plan().send()
     staff.plan("cy", CY).change_signer(CY, future_letters=None)
@@ -123,12 +125,14 @@ def test_typed_person_who_has_since_lost_the_case_leaves_the_row_empty(staff):
     assert staff.plan("cy", CY).planned == CY
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("is_ticked", [False, True])
 def test_typed_person_signs_future_letters_only_if_ticked_on_review(staff, is_ticked):
     staff.plan("Cy Law", CY).send(appoint=[staff.acme] * is_ticked)
     assert staff.signers == (CY, CY if is_ticked else IDA)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("fields", "future"),
     [({}, BO), ({"future_letters": None}, IDA), ({"future_letters": None, "offers_future": None}, BO)],
@@ -141,12 +145,14 @@ def test_change_signer_appoints_as_chosen_and_survives_an_unchanged_sync(staff, 
     assert staff.signers == (BO, future)
 
 
+@pytest.mark.variation
 def test_correcting_the_holder_of_one_letter_appoints_nobody(staff):
     staff.plan("Cy Law", CY).send()
     staff.edit("correct", CY, email="cy@counsel.example")
     assert staff.signers == ("cy@counsel.example", IDA)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("successor", "expected"), [("typed", CY), ("nobody", None)])
 def test_replaced_contact_does_not_return_when_the_successor_leaves(staff, successor, expected):
     staff.plan().send()
@@ -155,6 +161,7 @@ def test_replaced_contact_does_not_return_when_the_successor_leaves(staff, succe
     assert (staff.signers, staff.colleagues) == ((expected, expected), [])
 
 
+@pytest.mark.variation
 def test_replaced_colleague_is_not_copied_on_a_revision(staff):
     staff.edit("new", CY, email=CY)
     staff.plan("Cy Law", CY).send()
@@ -164,6 +171,7 @@ def test_replaced_colleague_is_not_copied_on_a_revision(staff):
     assert [entry.person.email for entry in people if entry.cases] == [BO]
 
 
+@pytest.mark.variation
 def test_hand_over_keeps_the_companys_signer_and_the_request_for_the_list(app, staff):
     staff.plan().send()
     target = {"letter_id": staff.office.letter.id, "member_id": staff.acme}
@@ -183,6 +191,7 @@ def test_contact_who_hands_over_for_good_can_be_copied_and_corrected(app, staff)
     assert "Ida Voss will sign the company’s future" in staff.get(staff.person_path("remove", BO)).text
 
 
+@pytest.mark.variation
 def test_new_contact_ends_the_earlier_ones_access_after_a_blank(staff):
     staff.plan().send()
     staff.put_contact("", None)
@@ -191,6 +200,7 @@ def test_new_contact_ends_the_earlier_ones_access_after_a_blank(staff):
     assert staff.signers == (None, BO)  # The worker passes the letter on.
 
 
+@pytest.mark.variation
 def test_promoted_colleague_keeps_their_link_and_is_not_copied_once_replaced(app, staff):
     staff.edit("new", BO, email=BO)
     staff.plan().send()
@@ -201,6 +211,7 @@ def test_promoted_colleague_keeps_their_link_and_is_not_copied_once_replaced(app
     assert (colleague.open(colleague.link).status, staff.colleagues) == (404, [])
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("edits", "expected"), [({}, BO), ({"email-0": IDA}, IDA)])
 def test_pasted_address_that_was_corrected_is_used_only_if_typed_again(staff, edits, expected):
     staff.edit("correct", IDA, email=BO)
@@ -211,6 +222,7 @@ def test_pasted_address_that_was_corrected_is_used_only_if_typed_again(staff, ed
     assert staff.planned == expected
 
 
+@pytest.mark.variation
 def test_colleague_is_led_to_submit_a_short_list(app, staff):
     staff.edit("new", BO, email=BO)
     staff.plan().send()
@@ -220,6 +232,7 @@ def test_colleague_is_led_to_submit_a_short_list(app, staff):
     assert "Submit this list" in page.text
 
 
+@pytest.mark.variation
 def test_review_of_a_revision_names_the_person_who_handed_over(app, staff):
     staff.plan().send()
     hand_over(app)
@@ -227,6 +240,7 @@ def test_review_of_a_revision_names_the_person_who_handed_over(app, staff):
     assert "Stays copied: Ida Voss" in staff.get(f"{staff.draft}/review").text
 
 
+@pytest.mark.variation
 def test_typed_successor_needs_no_selection(staff):
     staff.edit("remove", IDA, name="Bo Ek", email=BO)
     assert staff.signers == (None, BO)

@@ -70,6 +70,7 @@ def test_objection_period_ends_at_exact_microsecond():
     assert get_answer_validity(answer, amendments, amendment.object_until) is AnswerValidity.counts
 
 
+@pytest.mark.variation
 @given(st.text("ABCD", min_size=1, max_size=8), st.integers(0, 400), st.booleans(), st.data())
 def test_answer_counts_only_for_signed_text_or_unopposed_allowed_corrections(texts, hours, corrections, data):
     amendments, at = chain(texts), AT + timedelta(hours=hours)

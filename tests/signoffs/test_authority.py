@@ -71,6 +71,7 @@ def _create_person():
     )
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_signoff_records_authority_basis_and_verifier(voting):
     claim = renew_authority(voting, make_manager(voting))
@@ -88,6 +89,7 @@ def test_signoff_records_authority_basis_and_verifier(voting):
     }
 
 
+@pytest.mark.variation
 def test_signoff_still_counts_after_authority_is_withdrawn_and_seat_ends(voting):
     receipt = voting.sign(0)
     before = receipt.document
@@ -128,6 +130,7 @@ def test_expired_authority_cannot_sign(voting):
         voting.sign(0, "decline", reason="x", at=end + timedelta(seconds=1))
 
 
+@pytest.mark.variation
 @STRICT
 def test_signatory_cannot_sign_after_changing_verified_name(voting):
     from portal.identity import service as identity
@@ -158,6 +161,7 @@ def _countersign_and_get_evidence(scenario):
         return session.scalars(sa.select(Countersignature)).one().act["evidence"]
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_no_concurrent_signoff_is_logged_after_authority_withdrawal(voting):
     """Each sign-off is either logged before the withdrawal or rejected."""
@@ -204,6 +208,7 @@ def test_authority_withdrawal_waits_for_signoff_in_progress(voting, monkeypatch)
     assert kinds.index("signoffs:signoff:placed") < kinds.index("members:authority:withdrawn")
 
 
+@pytest.mark.variation
 def test_step_up_proof_for_another_round_cannot_sign(voting):
     from portal.core.actor import step_up_binding
     from portal.core.errors import StepUpRequiredError

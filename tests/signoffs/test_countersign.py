@@ -102,6 +102,7 @@ def closes(scenario, staff_officer):
     return "closed signing"
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("action", [extends, records, closes])
 def test_officer_who_extended_recorded_or_closed_cannot_countersign(scenario, action):
     enable_separation_of_duties(scenario)
@@ -114,6 +115,7 @@ def test_officer_who_extended_recorded_or_closed_cannot_countersign(scenario, ac
     assert scenario.countersign(1).state == "complete"
 
 
+@pytest.mark.variation
 def test_officer_who_ran_vote_can_countersign_without_separation_of_duties(scenario):
     officer = scenario.officers[0]
     scenario.staff = replace(officer, roles=officer.roles | frozenset(STAFF))
@@ -122,6 +124,7 @@ def test_officer_who_ran_vote_can_countersign_without_separation_of_duties(scena
     assert scenario.countersign(0).state == "complete"
 
 
+@pytest.mark.variation
 def test_officer_who_ran_vote_can_countersign_if_duty_check_is_removed(scenario, monkeypatch):
     enable_separation_of_duties(scenario)
     officer = scenario.officers[0]

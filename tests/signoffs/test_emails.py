@@ -77,6 +77,7 @@ def list_signoff_emails():
     return [(template, context | (decrypt(secret) if secret else {})) for template, context, secret in rows]
 
 
+@pytest.mark.variation
 def test_signoff_emails_render_in_both_languages(scenario):
     trigger_all_emails(scenario)
     emails = list_signoff_emails()
@@ -91,6 +92,7 @@ def test_signoff_emails_render_in_both_languages(scenario):
                 assert "https://portal.association.example/" in text
 
 
+@pytest.mark.variation
 def test_signoff_emails_name_no_other_member(scenario):
     trigger_all_emails(scenario)
     for template, context in list_signoff_emails():
@@ -114,6 +116,7 @@ def test_rejected_signoff_queues_no_email(scenario):
     assert count() == before
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("by", "expected"),
     [("officer", "did not countersign. The letter"), ("member", "quorum is no longer met")],

@@ -82,6 +82,7 @@ def confirm_from_email(site, round_id):
     assert "Company name confirmed." in press_confirm(client, path)
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 @pytest.mark.parametrize("stage", ["open", "paused", "approved"])
 def test_only_the_renamed_company_confirms_and_its_evidence_is_unchanged(scenario, stage):
@@ -101,6 +102,7 @@ def test_only_the_renamed_company_confirms_and_its_evidence_is_unchanged(scenari
     assert digest_roll(db.fetch(signoffs.get_roll, view.id)) == view.roll_digest
 
 
+@pytest.mark.variation
 def test_company_that_is_not_named_is_not_asked(scenario):
     scenario.open()
     scenario.sign(0, consents={**CONSENTS, "naming": "unnamed"})
@@ -110,6 +112,7 @@ def test_company_that_is_not_named_is_not_asked(scenario):
     assert not list_mail(REQUEST)
 
 
+@pytest.mark.variation
 def test_confirmation_is_refused_for_an_outdated_name_and_after_a_countersignature(scenario):
     scenario.open(officers_needed=2)
     scenario.carry()
@@ -123,6 +126,7 @@ def test_confirmation_is_refused_for_an_outdated_name_and_after_a_countersignatu
     assert (get_printed_name(scenario), len(list_mail(REQUEST))) == (OLD, 1)
 
 
+@pytest.mark.variation
 def test_joint_issuers_new_name_is_in_the_printed_rule(scenario):
     def mark_issuer(session, _act):
         session.get_one(Campaign, scenario.campaign_id).letter_options = {"issuers": scenario.member_ids[:1]}
@@ -136,6 +140,7 @@ def test_joint_issuers_new_name_is_in_the_printed_rule(scenario):
         assert NEW in sentence.render_by_language(["en"])["en"]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("is_recorded_first", "expected"), [(True, (OLD, 1)), (False, (NEW, 0))])
 def test_offline_answer_has_the_name_under_which_it_was_recorded(voting, is_recorded_first, expected):
     scenario = voting
@@ -145,6 +150,7 @@ def test_offline_answer_has_the_name_under_which_it_was_recorded(voting, is_reco
     assert (get_printed_name(scenario), len(list_mail(REQUEST))) == expected
 
 
+@pytest.mark.variation
 def test_form_loaded_before_the_correction_is_shown_again_with_the_new_name(site, round_id):
     signer = request_signer(site, round_id)
     code_page = signer.start()
@@ -158,6 +164,7 @@ def test_form_loaded_before_the_correction_is_shown_again_with_the_new_name(site
     assert (get_printed_name(site.scenario), list_mail(REQUEST)) == (NEW, [])
 
 
+@pytest.mark.variation
 def test_link_confirms_with_its_code_and_reveals_nothing_without_it(site, round_id):
     def read_link():
         return lxml.html.fromstring(Signer(site).client.get(signer.path).text).text_content()
@@ -190,6 +197,7 @@ def test_emailed_link_confirms_after_approval(site, round_id):
     assert get_printed_name(site.scenario) == NEW
 
 
+@pytest.mark.variation
 def test_signed_in_user_confirms_after_approval(site):
     view = site.scenario.open(deadline=site.scenario.staff.at + timedelta(days=3))
     site.scenario.carry()
@@ -206,6 +214,7 @@ def test_renamed_signer_can_sign_at_standard(scenario):
     assert not list_mail("members/authority")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("when", ["at strict", "before raising", "after lowering"])
 @STRICT
 def test_staff_are_asked_to_verify_a_renamed_signer_for_a_strict_letter(scenario, when):
@@ -233,6 +242,7 @@ def propose_name(scenario):
     db.run(update, scenario.staff)
 
 
+@pytest.mark.variation
 def test_proposal_is_shown_only_to_staff_and_its_company_until_countersigned(site, round_id):
     scenario, signer, status = site.scenario, request_signer(site, round_id), f"/rounds/{round_id}"
     propose_name(scenario)
@@ -250,6 +260,7 @@ def test_proposal_is_shown_only_to_staff_and_its_company_until_countersigned(sit
     assert NEW not in site.get(scenario.staff, status)
 
 
+@pytest.mark.variation
 def test_signers_own_proposal_must_still_be_confirmed(site, round_id):
     scenario, signer = site.scenario, request_signer(site, round_id)
     propose_name(scenario)
@@ -273,6 +284,7 @@ def test_status_shows_an_unconfirmed_name_while_signing_is_open(site, round_id):
     assert notice not in site.get(site.scenario.staff, f"/rounds/{round_id}")
 
 
+@pytest.mark.variation
 def test_only_the_new_signer_confirms_and_must_declare_authority(site, round_id):
     scenario, former, path = site.scenario, request_signer(site, round_id), f"/rounds/{round_id}/name"
     former.confirm(former.start())
@@ -292,6 +304,7 @@ def test_only_the_new_signer_confirms_and_must_declare_authority(site, round_id)
     assert rows["Basis of authority (name confirmation)"] == "Director"
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("name", "printed"), [("Aoki\u3000Ren", NEW), ("Rin Oda", OLD)])
 def test_title_of_a_recorded_approval_is_offered_only_to_the_same_person(site, round_id, name, printed):
     scenario, signer = site.scenario, request_signer(site, round_id)
@@ -316,6 +329,7 @@ def test_code_session_cannot_confirm_once_a_second_factor_is_required(site, roun
     assert get_printed_name(site.scenario) == OLD
 
 
+@pytest.mark.variation
 def test_renamed_signer_cannot_confirm_at_strict(scenario):
     configure(assurance="strict")
     scenario.open()

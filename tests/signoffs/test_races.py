@@ -36,6 +36,7 @@ def scenario(database, make_scenario):
     return make_scenario(9)
 
 
+@pytest.mark.variation
 def test_concurrent_answers_from_one_company_are_sequenced_and_one_counts(scenario):
     scenario.open()
     results = run_concurrently(
@@ -57,6 +58,7 @@ def test_concurrent_answers_from_one_company_are_sequenced_and_one_counts(scenar
     )
 
 
+@pytest.mark.variation
 def test_concurrent_submissions_of_same_form_create_one_signoff(scenario):
     scenario.open()
     results = run_concurrently(*(lambda: scenario.sign(0, key="one-and-the-same") for _ in range(12)))
@@ -95,6 +97,7 @@ def test_closing_during_concurrent_answers_keeps_every_acknowledged_signoff(scen
         assert view.state == "open"
 
 
+@pytest.mark.variation
 def test_concurrent_freeze_and_withdrawal_are_serialized(scenario):
     scenario.open({"kind": "count", "at_least": 9})
     scenario.carry()
@@ -194,6 +197,7 @@ def test_previous_versions_round_row_lock_waits_for_signoff(scenario, paused):
     assert paused.start_blocking_job(lambda: db.run(lock_round_row, scenario.staff))
 
 
+@pytest.mark.variation
 def test_concurrent_countersignatures_stop_at_required_number(make_scenario, database):
     scenario = make_scenario(3, officers=4)
     scenario.open(officers_needed=2)

@@ -49,6 +49,7 @@ def load_all(act, column):
     return db.read(lambda session, _act: session.scalars(sa.select(column)).all(), act)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("background", ["white", (196, 188, 170), (0, 0, 0, 0)])
 def test_signature_image_is_cropped_and_background_whitened(background):
     image = Image.open(io.BytesIO(signatures.prepare_signature_image(draw(background))))

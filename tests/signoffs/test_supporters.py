@@ -32,6 +32,7 @@ def get_verdict(scenario):
     return db.read(lambda session, _act: tally.get_verdict(session, scenario.round.id, AT), scenario.staff)
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_accepted_supporter_is_listed_but_not_counted(scenario):
     scenario.open()
@@ -42,6 +43,7 @@ def test_accepted_supporter_is_listed_but_not_counted(scenario):
     assert len(db.read(members.list_members, scenario.staff, with_left=True)) == 3
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_sign_on_answer_accepted_for_a_member_counts_once(scenario):
     scenario.open()
@@ -59,6 +61,7 @@ def void(scenario, accepted):
     db.run(void_approval, scenario.staff, **target, reason="Not the organisation's signer.")
 
 
+@pytest.mark.variation
 def test_supporter_cannot_be_read_edited_or_merged_as_a_member(scenario):
     scenario.open()
     member_id = scenario.support("Ink Society")[0].member_id
@@ -72,6 +75,7 @@ def test_supporter_cannot_be_read_edited_or_merged_as_a_member(scenario):
         db.read(lambda session, _act: member_merge.plan_registry_merge(session, **pair), scenario.staff)
 
 
+@pytest.mark.variation
 def test_round_without_minimum_needs_one_signature_and_reports_no_milestone(scenario):
     scenario.open("no minimum", only=())
     with pytest.raises(Conflict, match="1 more signature"):
@@ -86,6 +90,7 @@ def test_round_without_minimum_needs_one_signature_and_reports_no_milestone(scen
     assert scenario.now().was_returned
 
 
+@pytest.mark.variation
 def test_round_without_minimum_lapses_if_nobody_signs(scenario):
     scenario.open("no minimum")
     signoffs.close_due_rounds(system_actor(DEADLINE))
@@ -107,6 +112,7 @@ def test_new_round_takes_over_the_supporters_whose_signature_was_not_removed(sce
         assert list_names(scenario) == []
 
 
+@pytest.mark.variation
 def test_letter_is_not_issued_while_a_supporter_can_object_to_a_correction(scenario):
     scenario.open()
     scenario.support("Ink Society")
@@ -131,6 +137,7 @@ def test_round_without_minimum_stays_open_while_its_link_is_open(scenario):
     assert scenario.now().state == "carried"
 
 
+@pytest.mark.variation
 def test_staff_cannot_record_an_answer_for_a_supporter(scenario):
     scenario.open()
     scenario.files = None  # Rejected before any evidence is stored.
@@ -139,6 +146,7 @@ def test_staff_cannot_record_an_answer_for_a_supporter(scenario):
         record_answer(scenario, 3, "approve")
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_sql_statement_count_does_not_grow_with_accepted_answers(scenario):
     scenario.open()
@@ -150,6 +158,7 @@ def test_sql_statement_count_does_not_grow_with_accepted_answers(scenario):
     assert counts[2] <= counts[1] + 1  # Appending to the log reads its nodes only at some sizes.
 
 
+@pytest.mark.variation
 def test_staff_record_a_supporters_withdrawal(app, scenario):
     scenario.files = app.extensions["rensho-house"].files
     scenario.open()
@@ -161,6 +170,7 @@ def test_staff_record_a_supporters_withdrawal(app, scenario):
     assert supporter.state == "withdrawn"
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("is_same_signer", [True, False])
 def test_supporter_that_withdrew_returns_to_a_later_round_with_one_signer(app, scenario, is_same_signer):
     scenario.files = app.extensions["rensho-house"].files

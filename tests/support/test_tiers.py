@@ -47,12 +47,14 @@ def run(pytester, monkeypatch):
     return lambda *arguments: pytester.runpytest_inprocess(*arguments, plugins=[tiers])
 
 
+@pytest.mark.variation
 def test_the_default_tier_finds_no_other_program_and_may_not_skip(run):
     result = run("-m", "not integration")
     result.assert_outcomes(passed=1, failed=1, xfailed=1, deselected=4)
     result.stdout.fnmatch_lines(["Only tests marked integration may skip*no excuse"])
 
 
+@pytest.mark.variation
 def test_an_integration_test_skips_and_the_summary_says_what_to_install(run, monkeypatch):
     monkeypatch.setattr("tests.support.programs.missing", lambda: [tiers.programs.QPDF])
     result = run("-m", "integration")
@@ -60,6 +62,7 @@ def test_an_integration_test_skips_and_the_summary_says_what_to_install(run, mon
     result.stdout.fnmatch_lines(["*apt install qpdf", "*brew install qpdf"])
 
 
+@pytest.mark.variation
 def test_in_ci_a_skipped_integration_test_fails(run, monkeypatch):
     monkeypatch.setenv("RENSHO_NO_SKIP", "yes")
     result = run("-m", "integration")
@@ -67,6 +70,7 @@ def test_in_ci_a_skipped_integration_test_fails(run, monkeypatch):
     result.stdout.fnmatch_lines(["RENSHO_NO_SKIP is set*not installed"])
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("setting", ["SOAK", "SHORT_SOAK"])
 def test_soak_tests_run_only_in_the_soak(run, monkeypatch, setting):
     run("-k", "test_long").assert_outcomes(deselected=7)
@@ -74,6 +78,7 @@ def test_soak_tests_run_only_in_the_soak(run, monkeypatch, setting):
     run("-k", "test_long").assert_outcomes(passed=1, deselected=6)
 
 
+@pytest.mark.variation
 def test_postgres_repeats_only_marked_tests_unless_all_are_requested(run, pytester, monkeypatch):
     pytester.makepyfile(
         test_it="""
@@ -91,6 +96,7 @@ def test_postgres_repeats_only_marked_tests_unless_all_are_requested(run, pytest
     run().assert_outcomes(passed=2)
 
 
+@pytest.mark.variation
 def test_missing_data_is_reported_only_for_selected_tests(run, pytester):
     assert "not run" not in run("-k", "test_data").stdout.str()
     (pytester.path / "lists").rmdir()
@@ -108,6 +114,7 @@ def test_missing_data_is_reported_under_xdist(run, pytester, monkeypatch):
     result.stdout.fnmatch_lines(["test_it.py::test_data needs lists/", "Add the data to *elsewhere,*"])
 
 
+@pytest.mark.variation
 def test_skipping_a_whole_file_is_an_error(run, pytester):
     pytester.makepyfile(test_it="import pytest\npytest.skip('all of it', allow_module_level=True)")
     run().assert_outcomes(errors=1)

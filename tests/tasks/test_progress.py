@@ -85,6 +85,7 @@ def test_unknown_time_left_is_formatted_as_none():
 weights = st.lists(st.integers(1, 20), min_size=1, max_size=6)
 
 
+@pytest.mark.variation
 @given(weights, st.data())
 def test_task_progress_never_decreases_and_stays_between_0_and_1(step_weights, data):
     fractions = []
@@ -98,6 +99,7 @@ def test_task_progress_never_decreases_and_stays_between_0_and_1(step_weights, d
     assert completed_fraction(step_weights, len(step_weights), 0, None) == 1
 
 
+@pytest.mark.variation
 @given(st.fractions(0, 1), st.timedeltas(timedelta(0), timedelta(days=3)))
 def test_time_left_is_none_or_proportional_to_the_remaining_work(done, elapsed):
     left = estimate_time_left(done, elapsed)
@@ -110,6 +112,7 @@ def test_time_left_is_none_or_proportional_to_the_remaining_work(done, elapsed):
         assert abs(left * float(done) - elapsed * float(1 - done)) < timedelta(seconds=1)
 
 
+@pytest.mark.variation
 @given(
     st.fractions(MIN_FRACTION, 1),
     st.fractions(MIN_FRACTION, 1),

@@ -69,6 +69,7 @@ def test_upload_counts_as_small_only_within_the_row_and_size_limits(data, expect
     assert is_small_file(data) is expected
 
 
+@pytest.mark.variation
 def test_large_works_file_is_previewed_and_imported_in_background_tasks(app, scenario):
     client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     response = upload(client, works_path, build_csv(LARGE_ROW_COUNT, bad=3), "作品 リスト.csv")
@@ -108,6 +109,7 @@ def test_large_works_file_is_previewed_and_imported_in_background_tasks(app, sce
     assert client.get(f"{works_path}/preview").status_code == 404
 
 
+@pytest.mark.variation
 def test_unreadable_large_works_file_is_rejected_with_the_line_number(app, scenario):
     client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT) + b'\n"A\n').headers["Location"]
@@ -130,6 +132,7 @@ def test_background_import_does_not_change_a_list_that_was_submitted_meanwhile(a
     assert scenario.list(scenario.one).upload is None
 
 
+@pytest.mark.variation
 def test_finished_task_is_announced_once_on_the_next_page(app, scenario):
     client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
@@ -163,6 +166,7 @@ def test_task_pages_return_404_for_other_users(app, scenario):
     assert app.test_client().get(task_path).status_code == 303  # to sign in
 
 
+@pytest.mark.variation
 def test_import_cancelled_from_the_task_page_changes_nothing(app, scenario):
     client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
@@ -174,6 +178,7 @@ def test_import_cancelled_from_the_task_page_changes_nothing(app, scenario):
     assert "This task has already finished." in get_page_text(client.get(task_path))
 
 
+@pytest.mark.variation
 def test_task_page_is_shown_in_japanese(app, scenario):
     client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
@@ -214,6 +219,7 @@ def test_long_works_list_is_exported_in_a_background_task(app, scenario):
     assert other_client.get(f"{submission_path}.csv").status_code == 404
 
 
+@pytest.mark.variation
 def test_queued_export_fails_if_the_member_has_left_the_campaign(app, scenario):
     """Access is checked again when the export runs."""
     scenario.fill(scenario.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(LARGE_ROW_COUNT)))
@@ -227,6 +233,7 @@ def test_queued_export_fails_if_the_member_has_left_the_campaign(app, scenario):
     assert "Failed" in get_page_text(client.get(task_path))
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("database", ["sqlite"], indirect=True)  # The test reads SQLite's query plan.
 def test_each_page_looks_up_unseen_tasks_with_one_indexed_query(app, scenario):
     """Anonymous users cause no such query."""
@@ -249,6 +256,7 @@ def test_each_page_looks_up_unseen_tasks_with_one_indexed_query(app, scenario):
     assert "ix_errand_person_id_seen_at" in str(plan)
 
 
+@pytest.mark.variation
 def test_every_job_kind_is_assigned_to_exactly_one_of_the_four_workers(app):
     installation = app.extensions["rensho-house"]
     fast, slow, webhooks, mail = workers = make_workers(installation)

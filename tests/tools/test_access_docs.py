@@ -7,6 +7,8 @@ from portal.core.permissions import POLICY
 from portal.help.permission_labels import PERMISSION_LABELS
 from tools.access_docs import PAGE, WHY_PUBLIC, render_access_page, routes
 
+pytestmark = pytest.mark.variation
+
 
 @pytest.mark.asvs("8.1.1", "8.1.2")
 def test_permissions_reference_matches_current_routes(app: Flask) -> None:

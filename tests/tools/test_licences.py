@@ -8,12 +8,14 @@ import pytest
 from tools import licences
 
 
+@pytest.mark.variation
 def test_every_runtime_dependency_has_an_accepted_licence():
     by_package = {name: licences.licence_of(metadata(name)) for name in licences.list_pinned_packages()}
     assert len(by_package) > 50
     assert {name: licence for name, licence in by_package.items() if not licences.is_accepted(licence)} == {}
 
 
+@pytest.mark.variation
 def test_licences_page_matches_pinned_packages():
     assert licences.TABLE.read_text("utf-8") == licences.render_licences_page(), "run: make licences"
 

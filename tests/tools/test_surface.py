@@ -11,6 +11,7 @@ from tools.surface.signatures import compare_signatures, format_signature
 from tools.surface.snapshots import load_snapshots, save_snapshot
 
 
+@pytest.mark.variation
 def test_removed_route_option_and_setting_are_reported(app, tmp_path, monkeypatch):
     rules = [rule for rule in app.url_map.iter_rules() if rule.rule != "/verify"]
     monkeypatch.setattr(app.url_map, "iter_rules", lambda: rules)

@@ -55,6 +55,7 @@ def app(database, tmp_path):
     return app
 
 
+@pytest.mark.variation
 def test_error_is_html_for_pages_and_problem_json_for_api(app):
     page = app.test_client().get("/refuse")
     assert page.status_code == 409
@@ -66,10 +67,12 @@ def test_error_is_html_for_pages_and_problem_json_for_api(app):
     assert problem.headers["X-Request-Id"] == problem.json["request"]
 
 
+@pytest.mark.variation
 def test_route_without_access_declaration_returns_500(app):
     assert app.test_client().get("/undeclared").status_code == 500
 
 
+@pytest.mark.variation
 def test_post_without_csrf_token_shows_form_expired(app):
     response = app.test_client().post("/sign-in", data={"email": "a", "password": "b"})
     assert response.status_code == 400

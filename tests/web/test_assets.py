@@ -72,6 +72,7 @@ def test_vendored_files_match_manifest() -> None:
     assert {path for path in actual_paths if not path.endswith(("LICENSE", "VENDOR.toml"))} == listed_paths
 
 
+@pytest.mark.variation
 def test_compressed_page_length_is_randomized(app: Flask) -> None:
     app.test_client_class = FlaskClient  # The validating client cannot read compressed pages.
     client = app.test_client()

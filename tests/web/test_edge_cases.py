@@ -80,6 +80,7 @@ def test_local_portal_accepts_only_loopback_host_headers(minimal_app, host, stat
     assert ("available only at http://localhost:8000" in response.text) == (status == 400)
 
 
+@pytest.mark.variation
 def test_public_portal_accepts_only_its_host_except_for_health_check(database, tmp_path):
     stamp_head_revision(database)
     client = plain_app(tmp_path, base_url="https://portal.alliance.example").test_client()
@@ -100,6 +101,7 @@ def test_nul_in_url_is_rejected(minimal_app, path):
     PageValidator(response.text)
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("2.2.1")
 def test_nul_in_form_is_rejected(minimal_app):
     client = minimal_app.test_client()
@@ -205,6 +207,7 @@ def test_work_form_keeps_input_after_version_conflict(app):
     assert submit(client, new_row_url, title="霧の灯台守", version=current, **fields).status_code == 303
 
 
+@pytest.mark.variation
 @STRICT
 def test_withdrawal_form_keeps_reason_when_step_up_is_required(app_and_letter):  # noqa: F811
     app, issued = app_and_letter
@@ -278,6 +281,7 @@ def test_public_forms_are_small_unless_they_carry_an_interrupted_form(minimal_ap
     assert client.post("/sign-in", data={"email": "%" * 3_000_000}).status_code == 413
 
 
+@pytest.mark.variation
 def test_public_verification_upload_has_lower_size_limit(minimal_app, monkeypatch):
     monkeypatch.setattr(minimal_app.view_functions["letters.verify"], "most_bytes", 100_000)
     client = minimal_app.test_client()

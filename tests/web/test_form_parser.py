@@ -38,6 +38,7 @@ def test_form_parser_matches_parse_qsl(data):
     assert list(parse_urlencoded(data)) == parse_qsl(data.decode(), keep_blank_values=True, errors="replace")
 
 
+@pytest.mark.variation
 @given(st.lists(st.tuples(st.text(), st.text()), max_size=4))
 def test_urlencoded_pairs_round_trip(pairs):
     assert list(parse_urlencoded(urlencode(pairs).encode())) == [

@@ -77,6 +77,7 @@ def open_form_then_switch_seat(browser, person):
     return url, fields, seats
 
 
+@pytest.mark.variation
 def test_form_opened_for_other_seat_is_rejected_and_keeps_input(browser, person):
     url, fields, _seats = open_form_then_switch_seat(browser, person)
     response = browser.client.post(url, data={**fields, "email": "new-address@a.example"})
@@ -87,6 +88,7 @@ def test_form_opened_for_other_seat_is_rejected_and_keeps_input(browser, person)
     assert "/seats" in response.text
 
 
+@pytest.mark.variation
 def test_seat_switch_and_sign_out_work_from_stale_tab(browser, person):
     _url, fields, seats = open_form_then_switch_seat(browser, person)
     assert browser.client.post("/seats", data={**fields, "seat": seats[0].id}).status_code == 303
@@ -105,6 +107,7 @@ def test_seat_conflict_page_does_not_reveal_other_users_company(browser, person)
         assert "C Inc." not in response.text
 
 
+@pytest.mark.variation
 def test_session_with_ended_seat_does_not_switch_to_another(database):
     member, other = make_member("a", "A Inc.", "", ""), make_member("b", "B Inc.", "", "")
     person = run_as_system(identity.create_person, email=EMAIL, name="A", language="en", password=PASSWORD)
@@ -171,6 +174,7 @@ def post_after_session_expiry(browser, person):
     return response.text
 
 
+@pytest.mark.variation
 def test_form_posted_after_session_expiry_can_be_resent_after_sign_in(browser, person):
     text = post_after_session_expiry(browser, person)
     fields = fields_of(text, "/sign-in")
@@ -191,6 +195,7 @@ def test_form_posted_after_session_expiry_can_be_resent_after_sign_in(browser, p
     assert "くも玩具株式会社" in browser.get(created.headers["Location"])
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("path", "name", "is_kept"),
     [
@@ -208,6 +213,7 @@ def test_code_fields_are_preserved_unless_they_are_credentials(app, path, name, 
         assert capture_form().fields == (((name, "123456"),) if is_kept else ())
 
 
+@pytest.mark.variation
 def test_forged_saved_form_is_ignored_after_sign_in(browser, person):
     text = post_after_session_expiry(browser, person)
     fields = {**fields_of(text, "/sign-in"), "kept": "eyJ4IjoxfQ.aaaa.bbbb", "next": ""}
@@ -217,6 +223,7 @@ def test_forged_saved_form_is_ignored_after_sign_in(browser, person):
     assert (response.status_code, response.headers["Location"]) == (303, "/")
 
 
+@pytest.mark.variation
 def test_unauthenticated_post_from_api_client_gets_problem_json(app):
     client = app.test_client()
     token = Browser.token(type("B", (), {"client": client})(), "/sign-in")
@@ -226,6 +233,7 @@ def test_unauthenticated_post_from_api_client_gets_problem_json(app):
     assert (response.status_code, response.mimetype) == (401, "application/problem+json")
 
 
+@pytest.mark.variation
 def test_expired_csrf_token_page_shows_submitted_input(browser, person):
     add_seat(person, None, Role.case_manager)
     browser.sign_in(EMAIL, PASSWORD)
@@ -239,6 +247,7 @@ def test_expired_csrf_token_page_shows_submitted_input(browser, person):
 # --- Language of error pages ---------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_language_switch_on_error_page_returns_to_safe_local_url(browser, person):
     add_seat(person, None, Role.case_manager)
     browser.sign_in(EMAIL, PASSWORD)

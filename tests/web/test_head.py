@@ -5,6 +5,8 @@ from flask import request
 
 from tests.identity.pages import small_app
 
+pytestmark = pytest.mark.variation
+
 
 @pytest.fixture
 def app(database, tmp_path):

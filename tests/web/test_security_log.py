@@ -36,6 +36,7 @@ def test_failed_sign_in_is_logged_without_credentials(app, caplog):
     assert "wrong horse" not in caplog.text
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("16.3.2", "16.3.3", "16.2.5")
 def test_missing_csrf_and_bad_api_token_are_logged_without_secrets(app, caplog):
     caplog.set_level(logging.WARNING, LOGGER)
@@ -58,6 +59,7 @@ def test_request_data_cannot_inject_security_log_lines(app, caplog):
     assert "forged" not in caplog.text
 
 
+@pytest.mark.variation
 def test_successful_and_not_found_requests_are_not_logged(app, caplog):
     caplog.set_level(logging.WARNING, LOGGER)
     app.test_client().get("/sign-in")

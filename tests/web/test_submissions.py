@@ -59,6 +59,7 @@ def count(scenario, table):
     return db.read(lambda s, _a: s.scalar(sa.text(f"SELECT count(*) FROM {table}")), scenario.staff)
 
 
+@pytest.mark.variation
 def test_repeated_form_creates_nothing_and_leads_to_the_same_page(client, scenario):
     form, before = open_form(client, **CAMPAIGN), count(scenario, "campaign")
     first, second = client.post(NEW, data=form), client.post(NEW, data=form)
@@ -79,6 +80,7 @@ def test_concurrent_submissions_of_one_form_create_one_campaign(client, scenario
     assert (first.status_code, first.location) == (303, second.location)
 
 
+@pytest.mark.variation
 def test_changed_input_or_new_or_missing_form_id_is_not_a_duplicate(client, scenario):
     form, before = open_form(client, **CAMPAIGN), count(scenario, "campaign")
     without_id = {name: value for name, value in form.items() if name != "form_id"}
@@ -87,6 +89,7 @@ def test_changed_input_or_new_or_missing_form_id_is_not_a_duplicate(client, scen
     assert count(scenario, "campaign") == before + 5
 
 
+@pytest.mark.variation
 def test_repeated_upload_is_detected_by_file_content(client, scenario):
     path = f"/campaigns/{scenario.campaign_id}/exhibits/new"
     form = open_form(client, path, title_en="A clip", captured_at="2020-01-01T09:00")
@@ -130,6 +133,7 @@ def test_repetition_creates_nothing_if_the_result_page_was_not_stored(client, sc
     assert count(scenario, "campaign") == before + 1
 
 
+@pytest.mark.variation
 def test_expired_submissions_are_deleted(client, scenario):
     client.post(NEW, data=open_form(client, **CAMPAIGN))
     expire = sa.update(FormSubmission).values(at=datetime.now(UTC) - service.RETENTION)

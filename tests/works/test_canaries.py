@@ -284,6 +284,7 @@ def _get_csrf_token(site: CanarySite) -> str:
     )
 
 
+@pytest.mark.variation
 def test_email_to_other_users_leaks_no_works_data(site: CanarySite) -> None:
     with db.get_database().read.connect() as connection:
         query = sa.text("SELECT email FROM person WHERE id = :id")

@@ -160,6 +160,7 @@ answers = st.builds(
 )
 
 
+@pytest.mark.variation
 @given(st.lists(answers, max_size=4))
 def test_share_excess_agrees_with_brute_force_sum(claims):
     def total(right, territory, day):
@@ -189,6 +190,7 @@ def test_share_excess_agrees_with_brute_force_sum(claims):
     assert by_country | {(r, p) for r, w in excess if w == WORLD for p in ("FR", "JP", "KR")} == expected
 
 
+@pytest.mark.variation
 @given(answers)
 def test_claim_answer_round_trips_through_json(answer):
     assert ClaimAnswer.from_json(answer.as_json()) == answer

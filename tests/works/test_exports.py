@@ -82,6 +82,7 @@ def test_tdmrep_rules_are_grouped_by_site_most_specific_first():
     )
 
 
+@pytest.mark.variation
 @given(st.lists(st.text("ab./:?#*$塩%@ \\", max_size=12).map("https://".__add__), max_size=5))
 def test_tdmrep_archive_names_are_safe_for_any_url(urls):
     for name in unzipped(tdmrep.build_tdmrep_archive(urls, HOLDER, "en")):
@@ -136,6 +137,7 @@ def load_content(
     return db.read(exports.load_export_content, act, **scope, submission_id=submission_id, kind=kind)
 
 
+@pytest.mark.variation
 def test_json_export_reproduces_submission_digest(database):
     scenario = make_works_scenario()
     submission = scenario.submit_works(scenario.one, MIST, ROCKET, FOLDER)
@@ -199,6 +201,7 @@ def test_tdmrep_export_includes_only_reserved_works_with_url(database):
         assert declared == ["/salt/", "/w?id=1$"]
 
 
+@pytest.mark.variation
 def test_tdmrep_export_without_eligible_works_is_rejected(database):
     scenario = make_works_scenario()
     scenario.fill(scenario.one, NOT_RESERVED, UNSPECIFIED, NO_URL)
@@ -206,6 +209,7 @@ def test_tdmrep_export_without_eligible_works_is_rejected(database):
         exports.write_works_export(load_content(scenario, scenario.one, "tdmrep"), "tdmrep", "en")
 
 
+@pytest.mark.variation
 def test_json_like_notice_text_is_not_counted_as_reservation(database):
     scenario = make_works_scenario()
     scenario.fill(
@@ -215,6 +219,7 @@ def test_json_like_notice_text_is_not_counted_as_reservation(database):
     assert db.read(exports.summarize_export, scenario.one, **scope) == exports.WorksExportSummary(1, 0, 0)
 
 
+@pytest.mark.variation
 def test_export_is_denied_to_other_members_and_drafts_to_staff(database):
     scenario = make_works_scenario()
     submission = scenario.submit_works(scenario.one, MIST)
@@ -261,6 +266,7 @@ def test_export_page_offers_every_format_and_counts_omitted_works(app):
     assert client.get(f"{home}/works.exe").status_code == 404
 
 
+@pytest.mark.variation
 def test_export_page_explains_missing_tdmrep_when_nothing_is_reserved(app):
     scenario = make_works_scenario()
     submission = scenario.submit_works(scenario.one, NOT_RESERVED)

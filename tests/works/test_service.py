@@ -52,6 +52,7 @@ def log_kinds(session, _act):
 # --- the draft ------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(scenario):
     assert scenario.list(scenario.one) == works.ListView(
         scenario.campaign_id,
@@ -136,6 +137,7 @@ def test_work_fields_round_trip_through_draft_and_submission(scenario):
     assert submission.digest == rows_digest(stored)
 
 
+@pytest.mark.variation
 def test_rows_are_searched_in_any_script_and_paged(scenario):
     scenario.fill(
         scenario.one,
@@ -164,6 +166,7 @@ def test_rows_are_searched_in_any_script_and_paged(scenario):
         ), search
 
 
+@pytest.mark.variation
 def test_single_rows_are_changed_added_and_deleted(scenario):
     scenario.fill(scenario.one, MIST, ROCKET)
     scope = scenario.scope(scenario.one)
@@ -201,6 +204,7 @@ def test_single_rows_are_changed_added_and_deleted(scenario):
 # --- submitting -----------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_list_can_be_submitted_returned_resubmitted_and_accepted(scenario):
     first = scenario.submit_works(scenario.one, MIST)
     scope = scenario.scope(scenario.one)
@@ -257,6 +261,7 @@ def test_list_can_be_submitted_returned_resubmitted_and_accepted(scenario):
     ]
 
 
+@pytest.mark.variation
 def test_returning_list_emails_only_users_who_can_edit_it(scenario, tmp_path):
     submission = scenario.submit_works(scenario.one, MIST)
 
@@ -283,6 +288,7 @@ def test_returning_list_emails_only_users_who_can_edit_it(scenario, tmp_path):
     assert db.read(lambda s, _a: s.execute(query).all(), scenario.staff) == [(expected, "works/returned")]
 
 
+@pytest.mark.variation
 def test_a_returned_list_may_be_submitted_unchanged(scenario):
     first = scenario.submit_works(scenario.one, MIST)
     db.run(
@@ -295,6 +301,7 @@ def test_a_returned_list_may_be_submitted_unchanged(scenario):
     assert scenario.submit(scenario.one).digest == first.digest
 
 
+@pytest.mark.variation
 def test_submission_requires_current_version_and_matches_previewed_digest(scenario):
     scenario.fill(scenario.one, MIST)
     digests, count = db.read(works.preview_submission_digests, scenario.one, **scenario.scope(scenario.one))
@@ -322,6 +329,7 @@ def test_empty_list_cannot_be_submitted(scenario):
         scenario.submit(scenario.one)
 
 
+@pytest.mark.variation
 def test_submissions_cannot_be_changed(scenario):
     submission = scenario.submit_works(scenario.one, MIST)
 
@@ -342,6 +350,7 @@ def test_submissions_cannot_be_changed(scenario):
 texts = st.text(st.characters(blacklist_categories=("Cs",)), max_size=20)
 
 
+@pytest.mark.variation
 @given(
     st.lists(
         st.builds(
@@ -401,6 +410,7 @@ def operations(scenario, owner):
     }
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("name", operations(WorksScenario("", *[make_actor()] * 5), make_actor()))
 def test_operations_on_another_members_list_raise_not_found(scenario, name):
     scenario.fill(scenario.one, MIST)
@@ -420,6 +430,7 @@ def test_only_campaign_participants_can_change_a_works_list(scenario, name):
         operations(scenario, scenario.stranger)[name](scenario.stranger)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("name", ["upload", "fill", "save", "delete", "submit", "mark"])
 def test_viewer_can_read_but_not_change_works_list(scenario, name):
     scenario.fill(scenario.one, MIST)
@@ -429,6 +440,7 @@ def test_viewer_can_read_but_not_change_works_list(scenario, name):
     assert operations(scenario, scenario.one)["rows"](viewer).found == 1
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "name", ["rows", "row", "all", "upload", "fill", "save", "submit", "preview", "mark"]
 )
@@ -447,6 +459,7 @@ def test_staff_cannot_read_or_change_a_members_draft(scenario, name):
     assert (view.count, view.upload) == (0, None)
 
 
+@pytest.mark.variation
 def test_a_submission_is_read_by_its_member_and_by_staff_only(scenario):
     submission = scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, ROCKET)
@@ -466,6 +479,7 @@ def test_a_submission_is_read_by_its_member_and_by_staff_only(scenario):
             )
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "use_case",
     [works.accept_submission, works.return_submission, works.settle_claims, works.list_work_claims],

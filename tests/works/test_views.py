@@ -38,6 +38,7 @@ CSV = "題名,種別,始期,備考\n霧の灯台守,テレビ,平成26年,x\n潮
 )
 
 
+@pytest.mark.variation
 def test_member_can_upload_preview_fix_and_submit_works_list(app, scenario):
     client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     assert "No works yet." in page_text(client.get(home))
@@ -159,6 +160,7 @@ def test_staff_can_return_and_accept_submission_from_review_page(app, scenario):
     assert submit(client, f"{review}/accept", on=home, submission=latest.id).status_code == 403
 
 
+@pytest.mark.variation
 def test_downloaded_lists_can_be_reimported_and_are_private(app, scenario):
     client, staff = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
     home = f"/campaigns/{scenario.campaign_id}/works"
@@ -176,6 +178,7 @@ def test_downloaded_lists_can_be_reimported_and_are_private(app, scenario):
     assert client_with_new_seat(app, scenario.other).get(file_url).status_code == 404
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("data", "name", "expected"),
     [
@@ -194,6 +197,7 @@ def test_unreadable_upload_shows_error_and_leaves_list_unchanged(app, scenario, 
     assert scenario.list(scenario.one).upload is None
 
 
+@pytest.mark.variation
 def test_xlsx_upload_can_be_previewed_and_discarded(app, scenario):
     client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     assert upload(client, home, build_xlsx([["題名", "年"], ["霧", 2014.0]]), "作品.xlsx").status_code == 303
@@ -207,6 +211,7 @@ def test_xlsx_upload_can_be_previewed_and_discarded(app, scenario):
 CANARY = WorkRow("カナリア Canary", title_en="Canary song", code="canary-7")
 
 
+@pytest.mark.variation
 def test_no_page_shows_another_members_works(app, scenario):
     scenario.fill(scenario.one, CANARY)
     data = "題名\nカナリア Canary 2\n".encode()
@@ -276,6 +281,7 @@ def test_works_page_query_count_is_independent_of_list_size(app, scenario):
     assert [count_queries(query) for query in queries] == baseline
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("is_statement", [False, True])
 def test_import_and_duplicates_mention_recipients_only_for_a_letter(app, scenario, is_statement):
     if is_statement:
@@ -291,12 +297,14 @@ def test_import_and_duplicates_mention_recipients_only_for_a_letter(app, scenari
         assert ("Recipients only" in text) is not is_statement
 
 
+@pytest.mark.variation
 def test_submitted_list_does_not_call_works_public_before_the_signer_agrees(app, scenario):
     scenario.submit_works(scenario.one, MIST)
     client = client_with_new_seat(app, scenario.one)
     assert "Public if the signer agrees" in client.get(f"/campaigns/{scenario.campaign_id}/works").text
 
 
+@pytest.mark.variation
 def test_unnamed_company_sees_its_works_as_withheld(app, scenario, monkeypatch):
     scenario.submit_works(scenario.one, MIST)
     choices = {scenario.one.member_id: {"naming": "unnamed", "listing": "public"}}

@@ -28,6 +28,7 @@ def authenticate(secret: str, **later: float) -> tokens.ApiCaller:
     return db.read(tokens.resolve_caller, make_actor(at=now().at + timedelta(**later)), secret=secret)
 
 
+@pytest.mark.variation
 def test_token_cannot_use_permissions_that_require_step_up(database):
     act = authenticate(token(create_user(*STAFF_ROLES)).secret).act
     require_permission(act, Permission.member_edit)
@@ -62,6 +63,7 @@ def test_scoped_operations_reject_cookies_and_tokens_without_the_scope(portal):
         )
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("10.3.3")
 def test_token_follows_seat_roles_and_is_invalid_once_seat_ends(empty_app):
     act, entry = create_user(), {"names": {"en": "Kumo"}, "category": "games"}
@@ -86,6 +88,7 @@ def test_token_is_invalid_after_expiry_or_while_account_is_disabled(database):
         authenticate(secret)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("kind", ["password_reset", "disabled", "factors_forgotten"])
 def test_account_recovery_permanently_revokes_earlier_tokens(database, kind):
     act = create_user()
@@ -106,6 +109,7 @@ def test_account_recovery_permanently_revokes_earlier_tokens(database, kind):
     assert authenticate(unrelated)
 
 
+@pytest.mark.variation
 def test_erasure_deletes_idempotent_responses_containing_the_email(empty_app):
     target = {"person_id": create_user().person_id}
     (email,), (seat_id,) = query_column("SELECT email FROM person"), query_column("SELECT id FROM seat")
@@ -161,6 +165,7 @@ def test_token_creation_rejects_invalid_input_members_and_wrong_step_up(database
         token(log_scope_actor)
 
 
+@pytest.mark.variation
 def test_token_last_use_is_recorded_at_most_once_a_minute(portal):
     created, query = token(), "SELECT last_used_at FROM api_token"
     api = create_api_client(portal, created.secret)
@@ -172,6 +177,7 @@ def test_token_last_use_is_recorded_at_most_once_a_minute(portal):
     assert not authenticate(created.secret, seconds=61).is_noted
 
 
+@pytest.mark.variation
 def test_invalid_tokens_are_rate_limited_without_blocking_valid_ones(portal, api):
     assert {create_api_client(portal, "rensho_x").get(MEMBERS).status_code for _ in range(23)} == {401, 429}
     assert api.get(MEMBERS).status_code == 200
@@ -186,6 +192,7 @@ def request_access_token(app, client_id: str, secret: str, **form: str):
     )
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("10.4.9")
 def test_access_token_is_scoped_expires_and_is_revoked_with_client(empty_app):
     created = token(client=True)
@@ -226,6 +233,7 @@ def test_oauth_endpoint_rejects_bad_credentials_scopes_and_grant_types(portal):
     assert create_api_client(portal, created.secret).get(MEMBERS).status_code == 401
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("11.4.3")
 def test_token_secrets_are_absent_from_database_and_log(portal, caplog):
     created = token(client=True)

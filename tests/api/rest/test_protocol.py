@@ -100,6 +100,7 @@ def send_concurrently(monkeypatch, owner, name: str, send) -> list:
         return list(pool.map(send, range(2)))
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("path", "body", "field"), [(MEMBERS, MEMBER, "names"), (CAMPAIGNS, CAMPAIGN, "title")]
 )
@@ -119,6 +120,7 @@ def test_only_one_of_two_concurrent_edits_succeeds(empty_app, monkeypatch, path,
     ) == [200, 412]
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_concurrent_posts_with_same_idempotency_key_create_one_member(empty_app, monkeypatch):
     secret = token().secret
@@ -135,6 +137,7 @@ def test_concurrent_posts_with_same_idempotency_key_create_one_member(empty_app,
     assert {response.headers.get("Idempotent-Replayed") for response in responses} == {None, "true"}
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_concurrent_edits_with_same_idempotency_key_both_return_200(empty_app, monkeypatch):
     secret = token().secret
@@ -152,6 +155,7 @@ def test_concurrent_edits_with_same_idempotency_key_both_return_200(empty_app, m
     assert [response.status_code for response in responses] == [200, 200]
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_idempotency_key_is_bound_to_token_and_request_for_one_day(portal, api):
     key = {"Idempotency-Key": "one"}
@@ -210,12 +214,14 @@ def test_invitation_can_be_resent_and_deleted(api):
     assert api.get(f"{MEMBERS}/{before['member_id']}/invitations").json["items"] == []
 
 
+@pytest.mark.variation
 def test_api_can_cancel_vote_and_return_submission(api):
     path, body = f"/api/v1/rounds/{list_path_values()['round_id'][-1]}", {"reason": "A year is missing."}
     assert api.post(f"{path}/cancel", json=body).json["close_reason"] == body["reason"]
     assert api.post(operation_path(OPERATIONS["return_submission"]), json=body).json["state"] == "returned"
 
 
+@pytest.mark.variation
 def test_campaign_stage_can_advance_but_not_go_back(api):
     path = f"/api/v1/campaigns/{list_path_values()['campaign_id'][0]}/stage"
     assert api.post(path, json={"stage": "settlement", "reason": "Agreed."}).json["stage"] == "settlement"

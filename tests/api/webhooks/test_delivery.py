@@ -183,6 +183,7 @@ def test_webhook_is_enqueued_only_for_subscribed_kinds(database, receiver) -> No
     assert db.run(delivery.enqueue_webhooks, SYSTEM) == 1
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("status", [302, 400, 429, 500])
 def test_failed_webhook_is_retried_with_the_same_id(database, receiver, status) -> None:
     registered(receiver.url, "letters:")
@@ -316,6 +317,7 @@ def deliver_new_entry(receiver: Receiver, **ago: float) -> tuple[dict[str, str],
     return {name: value for name, value in headers.items() if name.startswith("webhook-")}, body
 
 
+@pytest.mark.variation
 def test_sample_receiver_accepts_once_and_rejects_altered_or_stale_calls(
     database, receiver, tmp_path
 ) -> None:

@@ -16,6 +16,7 @@ def test_identifiers_and_text_are_not_grouped():
     assert message.render("en") == "8000 1234 2046"
 
 
+@pytest.mark.variation
 def test_templates_group_quantities_and_escape_text(app):
     source = '{{ ngettext("%(num)s kite", "%(num)s kites %(by)s", 2030, by=by) }} {{ _("%(n)s", n=1000) }}'
     with app.test_request_context():

@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from babel.messages.pofile import read_po
 
 from portal.core.i18n.messages import load_renamed_messages, message_from_json
@@ -26,6 +27,7 @@ def test_a_stored_error_is_shown_in_the_current_wording():
     assert "「most」" in message.render("ja")
 
 
+@pytest.mark.variation
 def test_every_renamed_message_maps_to_translated_message():
     """After rewording a message, update its entries in portal/translations/renamed.json."""
     with translations.catalogue("ja").open("rb") as file:

@@ -278,6 +278,7 @@ def test_flagged_span_is_located_despite_markup_case_and_spacing(text, expected)
     assert finding_from_json(finding.as_json()) == finding
 
 
+@pytest.mark.variation
 @given(
     st.text(alphabet="we all 一律の料率ﾎﾞｲ*\n3%license boycott.", max_size=60), st.sampled_from(["en", "ja"])
 )

@@ -44,6 +44,7 @@ def test_request_is_hedged_and_much_shorter_than_warning(law):
     assert len(request) < 0.75 * len(warning)
 
 
+@pytest.mark.variation
 def test_us_warning_states_protection_and_place_and_needs_registration_for_statutory_damages():
     unregistered = compose_text("us", clauses=())
     assert "protected in the United States because" in unregistered
@@ -84,6 +85,7 @@ def test_national_clauses_are_chosen_from_addressee_country(address, country):
     assert clause_ids & {"eu-germany", "eu-france"} == ({f"eu-{country}"} if country else set())
 
 
+@pytest.mark.variation
 def test_national_law_is_pleaded_only_under_eu_law_and_for_its_country():
     addressee = load_example_brief("eu").addressee
     german = compose_text("eu", tone=Tone.warning)

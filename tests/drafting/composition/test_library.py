@@ -75,6 +75,7 @@ def decide(use_case, act, clause=CUSTOM_CLAUSE, reason=REASON):
     db.run(use_case, act, clause_id=clause.id, digest=clause.digest, reason=reason)
 
 
+@pytest.mark.variation
 def test_custom_clause_is_usable_only_in_wording_that_counsel_released(database, staff, counsel):
     add_version(staff)
     assert get_current_clause("uk-voice").state is ClauseStatus.unverified
@@ -107,6 +108,7 @@ def test_clause_release_can_be_withdrawn_and_repeated(database, staff, counsel):
     assert len(history.decisions) == 4
 
 
+@pytest.mark.variation
 def test_counsel_can_release_unverified_builtin_clause(database, counsel):
     (clause,) = (builtin for builtin in load_builtin_clauses() if builtin.state is ClauseStatus.unverified)
     assert get_usability_error(clause.id)
@@ -114,6 +116,7 @@ def test_counsel_can_release_unverified_builtin_clause(database, counsel):
     assert get_usability_error(clause.id) is None
 
 
+@pytest.mark.variation
 def test_only_counsel_marks_a_model_checked_clause_as_reviewed_and_can_undo_it(database, staff, counsel):
     clause = get_current_clause("us-output")
     assert clause.state is ClauseStatus.verified
@@ -127,6 +130,7 @@ def test_only_counsel_marks_a_model_checked_clause_as_reviewed_and_can_undo_it(d
     assert get_usability_error(clause.id) is None
 
 
+@pytest.mark.variation
 def test_a_built_in_clause_loses_its_review_when_an_upgrade_changes_it(database, counsel, monkeypatch):
     clause = get_current_clause("us-output")
     decide(library.release_clause, counsel, clause)
@@ -136,6 +140,7 @@ def test_a_built_in_clause_loses_its_review_when_an_upgrade_changes_it(database,
     assert get_current_clause(clause.id).released_by is None
 
 
+@pytest.mark.variation
 def test_custom_version_replaces_builtin_clause_once_released(database, staff, counsel):
     builtin = get_current_clause("uk-output")
     custom = replace(builtin, text=builtin.text | {"en": "Output may infringe copyright."}, keep={})
@@ -149,6 +154,7 @@ def test_custom_version_replaces_builtin_clause_once_released(database, staff, c
     assert [item.number for item in history.versions] == [1, 0]
 
 
+@pytest.mark.variation
 def test_clause_library_operations_require_matching_role(database, staff, counsel):
     with pytest.raises(Forbidden):
         add_version(make_actor(Role.auditor))
@@ -175,6 +181,7 @@ def test_stale_duplicate_or_unexplained_clause_change_is_rejected(database, staf
         decide(library.release_clause, counsel, later, reason=" ")
 
 
+@pytest.mark.variation
 def test_clause_versions_and_releases_are_append_only_and_logged(database, staff, counsel):
     add_version(staff)
     decide(library.release_clause, counsel)

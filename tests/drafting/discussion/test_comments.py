@@ -45,6 +45,7 @@ def list_visible_texts(scenario, act, revision=None):
     return [comment.text for thread in threads for comment in thread.comments]
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_private_comment_is_visible_only_to_staff_and_own_company(scenario):
     post_comment(scenario, get_signatory(scenario))
@@ -97,6 +98,7 @@ def test_shared_comment_requires_campaign_setting_and_staff_approval(scenario):
     assert thread.comments[0].sharing_reason == "It names a price."
 
 
+@pytest.mark.variation
 def test_staff_cannot_share_private_comment(scenario):
     set_sharing(scenario, SharingMode.at_once)
     comment = post_comment(scenario, get_signatory(scenario))
@@ -105,6 +107,7 @@ def test_staff_cannot_share_private_comment(scenario):
     assert list_visible_texts(scenario, get_signatory(scenario, 1)) == []
 
 
+@pytest.mark.variation
 def test_comment_author_company_is_shown_only_if_campaign_allows(scenario):
     set_sharing(scenario, SharingMode.at_once)
     post_comment(scenario, get_signatory(scenario), audience=Audience.participants)
@@ -122,6 +125,7 @@ def test_comment_author_company_is_shown_only_if_campaign_allows(scenario):
     assert author(scenario.staff).person == get_signatory(scenario).person_name
 
 
+@pytest.mark.variation
 def test_reply_is_visible_only_to_readers_of_parent_comment(scenario):
     set_sharing(scenario, SharingMode.at_once)
     private = post_comment(scenario, get_signatory(scenario), "For you only.")
@@ -150,6 +154,7 @@ def test_reply_is_visible_only_to_readers_of_parent_comment(scenario):
     assert "We see." not in messages[0].context
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_comment_follows_passage_through_reword_move_and_removal(scenario):
     place, passage = get_passage(scenario)

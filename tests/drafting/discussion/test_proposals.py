@@ -72,6 +72,7 @@ def list_emailed_outcomes(scenario):
         return [db.Json().process_result_value(text, None)["outcome"] for (text,) in rows]
 
 
+@pytest.mark.variation
 def test_accepted_proposal_is_applied_to_working_copy(scenario):
     place, text = get_passage(scenario)
     (proposal,) = propose(scenario, rewording(scenario))
@@ -90,6 +91,7 @@ def test_accepted_proposal_is_applied_to_working_copy(scenario):
         db.run(proposals.decline_proposal, scenario.staff, proposal_id=proposal.id, reason="No.")
 
 
+@pytest.mark.variation
 def test_proposal_is_applied_after_its_passage_has_shifted(scenario):
     place, text = get_passage(scenario)
     (proposal,) = propose(scenario, TextChange(ChangeKind.reword, place, len(text), len(text), " Thank you."))
@@ -128,6 +130,7 @@ def test_proposal_does_not_overwrite_passage_edited_meanwhile(scenario):
     assert list_emailed_outcomes(scenario) == ["adapted"]
 
 
+@pytest.mark.variation
 def test_declining_proposal_requires_reason_and_leaves_text_unchanged(scenario):
     (proposal,) = propose(scenario, rewording(scenario))
     before = get_working_text(scenario)
@@ -216,6 +219,7 @@ def test_counting_open_proposals_computes_no_diff(scenario, monkeypatch):
     )
 
 
+@pytest.mark.variation
 def test_only_author_can_withdraw_proposal(scenario):
     (proposal,) = propose(scenario, rewording(scenario))
     with pytest.raises(NotFound):
@@ -243,6 +247,7 @@ def test_empty_or_invalid_proposal_is_rejected(scenario):
     assert list_proposals(scenario) == ()
 
 
+@pytest.mark.variation
 def test_held_proposal_can_be_declined_but_not_accepted(scenario):
     set_sharing(scenario, SharingMode.at_once)
     (proposal,) = propose(
@@ -260,6 +265,7 @@ def test_held_proposal_can_be_declined_but_not_accepted(scenario):
     )
 
 
+@pytest.mark.variation
 def test_one_files_changes_are_accepted_together_except_conflicts(scenario):
     place, _passage = get_passage(scenario, "en")
     act = get_signatory(scenario)

@@ -104,6 +104,7 @@ def test_added_paragraphs_are_imported_with_their_position_and_kind():
     assert read_edits(word.save()) == (expected, [])
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "delete", [track_deletion, lambda run: run.getparent().remove(run)], ids=["tracked", "untracked"]
 )

@@ -152,6 +152,7 @@ CASES = {
 }
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("name", CASES)
 def test_word_edits_are_imported_as_passage_changes(name):
     edits, expected = CASES[name]
@@ -287,6 +288,7 @@ def test_edits_that_match_no_passage_are_listed_as_unplaced():
     assert all(str(item.why) for item in result.unplaced)
 
 
+@pytest.mark.variation
 def test_import_tolerates_damaged_or_missing_bookmarks():
     word = WordSimulator(FILE)
     word.replace("three", "four")
@@ -487,6 +489,7 @@ def test_import_strips_invisible_characters_and_lists_overlong_text():
     assert (len(overlong.text), "5,000 characters or fewer" in str(overlong.why)) == (10_000, True)
 
 
+@pytest.mark.variation
 @pytest.mark.hostile
 def test_external_hyperlink_and_template_are_accepted_and_ignored():
     for kind in ("hyperlink", "attachedTemplate"):
@@ -495,6 +498,7 @@ def test_external_hyperlink_and_template_are_accepted_and_ignored():
         )
 
 
+@pytest.mark.variation
 def test_text_boxes_and_images_are_reported_as_removed():
     word = WordSimulator(FILE)
     box = make_element("p", make_element("r", make_element("t")))
@@ -525,6 +529,7 @@ def test_retyping_same_text_produces_no_change():
     assert import_letter(word.save()).changes == ()
 
 
+@pytest.mark.variation
 @pytest.mark.hostile
 def test_word_comment_is_sanitized_and_limited_in_length():
     word = WordSimulator(FILE)

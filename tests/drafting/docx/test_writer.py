@@ -48,6 +48,7 @@ def test_word_export_is_reproducible():
         assert archive.namelist()[0] == "[Content_Types].xml"
 
 
+@pytest.mark.variation
 def test_word_export_has_return_instructions_then_both_languages():
     word = WordSimulator(export_letter())
     texts = word.texts()
@@ -113,6 +114,7 @@ def test_bookmark_names_are_unique_and_within_word_length_limit():
     assert all(len(name) <= 40 and name.replace("_", "").isalnum() for name in names)
 
 
+@pytest.mark.variation
 def test_word_export_identifies_revision_and_enables_track_changes():
     properties = read_part(export_letter(), "docProps/custom.xml").decode()
     assert LETTER.digest in properties
@@ -128,6 +130,7 @@ SPAN = st.builds(
 )
 
 
+@pytest.mark.variation
 @given(SOURCES)
 def test_every_character_maps_to_its_source_offsets(source):
     chars = map_source_chars(source)
@@ -149,6 +152,7 @@ def make_letter_with(source):
     return replace(LETTER, languages=("en",), subject={"en": "Request"}, sections={"en": (section,)})
 
 
+@pytest.mark.variation
 @given(st.lists(SPAN, min_size=1, max_size=6))
 def test_unedited_export_of_any_paragraph_imports_without_changes(spans):
     source = markup.spans_to_source(tuple(spans)).strip()

@@ -51,6 +51,7 @@ def corrupt_draft(monkeypatch, old, new):
     monkeypatch.setattr(reader, "fit_to_model", fit)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("kind", IMPORTERS)
 def test_random_text_keeps_its_characters_or_has_a_notice(kind):
     rng = random.Random(1)
@@ -64,6 +65,7 @@ def test_random_text_keeps_its_characters_or_has_a_notice(kind):
         assert bool(list_differences(letter)) == is_changed, lines
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("kind", IMPORTERS)
 def test_any_character_that_a_fault_drops_or_adds_is_reported(kind, monkeypatch):
     rng = random.Random(2)

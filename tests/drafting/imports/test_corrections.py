@@ -82,6 +82,7 @@ def test_joining_and_splitting_keep_text_and_markup(blocks, index, offset, expec
     assert to_source(imported) == f"# \n{BODY}\n{expected}\n"
 
 
+@pytest.mark.variation
 def test_no_join_or_split_is_reported_as_missing_or_added_text():
     blocks = [
         "9 May 2027",

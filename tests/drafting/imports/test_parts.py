@@ -137,6 +137,7 @@ def test_names_on_one_line_are_offered_separately():
     assert imported.signatories == ("Oat Mills Ltd", "Ryeco", "Barley Guild")
 
 
+@pytest.mark.variation
 def test_signatory_list_may_be_longer_than_the_highest_list_number():
     imported = split(BODY, "Signed,", "\n".join(["1. Oat Mills Ltd"] * MAX_NUMBER + ["1. Rye Mills Ltd"]))
     assert imported.signatories == ("Oat Mills Ltd", "Rye Mills Ltd")
@@ -249,6 +250,7 @@ def list_lines(block):
     return [line.lstrip("#->• ") for line in block.split("\n")]
 
 
+@pytest.mark.variation
 @given(letters(), st.data())
 def test_every_source_line_is_accounted_for_exactly_once(letter, data):
     blocks = [block for _, block in letter]

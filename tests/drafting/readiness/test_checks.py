@@ -183,6 +183,7 @@ def test_example_letter_passes_every_readiness_check():
     assert allows_opening(items)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("jurisdiction", EXAMPLE_BRIEFS)
 def test_example_of_each_jurisdiction_passes_readiness_checks(jurisdiction):
     brief = load_example_brief(jurisdiction)

@@ -69,6 +69,7 @@ def test_block_ids_are_preserved_and_never_reused():
     assert [block.id for block in third.sections["en"][0].blocks] == ["p2", "p4"]
 
 
+@pytest.mark.variation
 @given(
     st.lists(st.lists(st.sampled_from(list(TEXTS.values())), max_size=4), min_size=1, max_size=3),
     st.lists(st.lists(st.sampled_from(list(TEXTS.values())), max_size=4), min_size=1, max_size=3),
@@ -82,6 +83,7 @@ def test_republishing_same_text_gives_same_digest(first, second):
     assert preserve_block_ids(published, draft).digest == published.digest
 
 
+@pytest.mark.variation
 @given(st.permutations(list(TEXTS.values())), st.integers(0, 5))
 def test_every_passage_is_matched_after_any_reordering(order, cut):
     old = sections(a=list(TEXTS.values()))

@@ -171,6 +171,7 @@ BLOCKS = st.lists(
 )
 
 
+@pytest.mark.variation
 @given(subject=PLAIN, sections=st.lists(st.tuples(PLAIN, BLOCKS), min_size=1, max_size=4), ja=st.booleans())
 def test_every_document_round_trips_through_editing_format(subject, sections, ja):
     number = 0
@@ -208,6 +209,7 @@ def test_common_characters_are_covered_by_every_letter_font():
         assert font_fallback.find_unprintable_char(text, style) == ""
 
 
+@pytest.mark.variation
 def test_character_missing_from_all_fonts_is_reported():
     assert "U+20000" in check_font_coverage("A clip 𠀀").render("en")
     assert check_font_coverage("𠮷田、髙橋、葛󠄀城, Ђорђе, שלום, Đặng") is None

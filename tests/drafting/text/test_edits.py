@@ -39,6 +39,7 @@ def list_blocks(text):
     return [(block.number, block.text) for section in text.sections for block in section.blocks]
 
 
+@pytest.mark.variation
 @given(ANY, ANY)
 def test_rewording_turns_old_text_into_new_text(old, new):
     text = ParsedText("S", (Section("a", "A", (Block("p1", BlockKind.paragraph, old),)),))
@@ -111,6 +112,7 @@ def test_change_is_rebased_onto_edited_text():
     )
 
 
+@pytest.mark.variation
 @given(st.lists(st.tuples(st.integers(0, 33), st.integers(0, 3), ANY), max_size=5))
 def test_disjoint_rewordings_give_same_text_together_or_in_sequence(edits):
     source = TEXT.sections[0].blocks[0].text

@@ -1,5 +1,6 @@
 """Three-way merge of concurrent edits, which must lose neither author's text."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -66,6 +67,7 @@ def test_merge_keeps_all_new_text_from_both_sides(base, theirs, yours):
     assert merged <= unnumbered(text(theirs)) | unnumbered(text(yours))
 
 
+@pytest.mark.variation
 @given(WORDS, WORDS)
 def test_one_sided_or_identical_edit_merges_to_that_edit(base, mine):
     assert merge_texts(text(base), text(base), text(mine)).text == text(mine)

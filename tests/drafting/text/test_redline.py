@@ -114,6 +114,7 @@ def lines_of(document):
     return lines
 
 
+@pytest.mark.variation
 @given(SECTIONS, SECTIONS)
 def test_redline_reconstructs_old_and_new_document(old, new):
     before, after = doc(old), doc(new)
@@ -144,6 +145,7 @@ def test_moved_passage_has_linked_source_and_destination_lines(old, new):
     assert all((line.other is not None) == (line.change in {DiffKind.moved, DiffKind.left}) for line in lines)
 
 
+@pytest.mark.variation
 @given(SECTIONS)
 def test_redline_of_equal_documents_has_no_changes(sections):
     lines = compare_documents(doc(sections), doc(sections), "en")

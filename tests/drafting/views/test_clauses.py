@@ -113,6 +113,7 @@ def test_clause_edit_form_is_prefilled_with_latest_version(app: Flask) -> None:
     assert staff.get("/clauses/no-such").status_code == 404
 
 
+@pytest.mark.variation
 def test_only_counsel_review_gives_clause_reviewed_status(app: Flask) -> None:
     counsel = client_with_new_seat(app, create_user(Role.counsel, "Nori Example"))
     list_html = counsel.get("/clauses?sort=purpose").text

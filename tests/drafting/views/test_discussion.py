@@ -110,6 +110,7 @@ def test_staff_can_accept_adapt_and_decline_member_proposals(app, scenario):
     assert "It is needed." in member_client.get(passage_path).text
 
 
+@pytest.mark.variation
 def test_accepting_outdated_proposal_shows_both_texts(app, scenario):
     staff, (place, text) = client_of(app, scenario.staff), get_passage(scenario)
     (proposal,) = propose(scenario, TextChange(ChangeKind.reword, place, 0, len(text), "Ours."))
@@ -169,6 +170,7 @@ def test_moderated_contributions_are_shared_only_after_staff_approval(app, scena
     submit(member_client, f"/proposals/{proposal.id}/withdraw", on=passage_path, back=passage_path)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("language", ["en", "ja"])
 @pytest.mark.parametrize("outcome", ["accepted", "adapted", "declined", "kept", "answered"])
 def test_discussion_email_has_subject_link_and_reason(app, outcome, language):
@@ -203,6 +205,7 @@ def test_accepted_proposal_mentions_other_languages_only_if_there_are_any(app, s
     assert ("other languages" in page) == (len(languages) > 1)
 
 
+@pytest.mark.variation
 def test_paragraph_is_titled_by_its_opening_words(app, scenario):
     post_comment(scenario, get_signatory(scenario))
     staff, opening = client_of(app, scenario.staff), get_passage(scenario)[1][:20]

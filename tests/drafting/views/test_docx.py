@@ -152,6 +152,7 @@ def test_unconfirmed_word_upload_is_deleted_after_a_day(tmp_path):
     assert not uploads.get_member_store(make_actor(Role.manager, member_id="a" * 32, at=at)).is_intact(digest)
 
 
+@pytest.mark.variation
 def test_recipient_is_exported_and_only_an_edit_to_it_is_reported(scenario, revision):
     document = db.fetch(drafting.load_revision, revision.id).document
     metadata = DocxMetadata(1, 1, scenario.staff.at)

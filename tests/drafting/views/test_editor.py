@@ -30,6 +30,7 @@ def get_save_status(html: str) -> str:
     return text_of(next(element for element in root.iter() if element.get("id") == "kept"))
 
 
+@pytest.mark.variation
 def test_autosave_stores_text_and_returns_version_for_next_save(
     app: Flask, scenario: SignoffScenario
 ) -> None:
@@ -50,6 +51,7 @@ def test_autosave_stores_text_and_returns_version_for_next_save(
     assert "Draft saved." not in staff.get(url).text, "autosave must not flash a message"
 
 
+@pytest.mark.variation
 def test_conflicting_autosave_does_not_overwrite_other_edit(app: Flask, scenario: SignoffScenario) -> None:
     staff = client_of(app, scenario.staff)
     url = f"/drafts/{scenario.letter_id}/edit"
@@ -81,6 +83,7 @@ def merged_form(staff: ValidatingClient, url: str, mine: dict[str, str]) -> tupl
     return text_of(page(response.text)), get_form_fields(response.text)
 
 
+@pytest.mark.variation
 def test_merged_text_is_stored_only_on_explicit_save(app: Flask, scenario: SignoffScenario) -> None:
     staff = client_of(app, scenario.staff)
     url = f"/drafts/{scenario.letter_id}/edit"
@@ -109,6 +112,7 @@ def test_merge_shows_both_versions_of_conflicting_paragraph(app: Flask, scenario
     assert "# Notice" in merged["text_en"]
 
 
+@pytest.mark.variation
 def test_replacing_other_edit_requires_its_current_version(app: Flask, scenario: SignoffScenario) -> None:
     staff = client_of(app, scenario.staff)
     url = f"/drafts/{scenario.letter_id}/edit"
@@ -126,6 +130,7 @@ def test_replacing_other_edit_requires_its_current_version(app: Flask, scenario:
     assert "Theirs" not in get_saved_texts(scenario)["en"]
 
 
+@pytest.mark.variation
 def test_concurrent_edits_to_different_languages_do_not_conflict(
     app: Flask, scenario: SignoffScenario
 ) -> None:
@@ -138,6 +143,7 @@ def test_concurrent_edits_to_different_languages_do_not_conflict(
     assert "追記。" in get_saved_texts(scenario)["ja"]
 
 
+@pytest.mark.variation
 def test_edit_made_between_two_autosaves_is_not_overwritten(app: Flask, scenario: SignoffScenario) -> None:
     """The page must continue from the version that it saved, not from the newest one."""
     staff = client_of(app, scenario.staff)
@@ -156,6 +162,7 @@ def test_edit_made_between_two_autosaves_is_not_overwritten(app: Flask, scenario
     assert "Theirs." in get_saved_texts(scenario)["en"]
 
 
+@pytest.mark.variation
 def test_editor_shows_who_else_has_the_page_open(app: Flask, scenario: SignoffScenario) -> None:
     url = f"/drafts/{scenario.letter_id}/edit"
     staff = client_of(app, scenario.staff)
@@ -177,6 +184,7 @@ def create_colleague_client(app: Flask) -> ValidatingClient:
     )
 
 
+@pytest.mark.variation
 def test_preview_renders_text_without_saving(app: Flask, scenario: SignoffScenario) -> None:
     staff = client_of(app, scenario.staff)
     url = f"/drafts/{scenario.letter_id}/edit"

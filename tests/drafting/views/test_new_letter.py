@@ -62,6 +62,7 @@ def edit(staff, scenario, **data):
     return staff.post(path, data={**get_form_fields(staff.get(path).text), **data})
 
 
+@pytest.mark.variation
 def test_a_pasted_letter_opens_in_the_editor_with_its_notices(staff, scenario):
     html = staff.get(start(staff, scenario, text=GERMAN).location).text
     assert "Musterweg 1" in text_of(page(html)).partition("Some content was changed or removed")[2]
@@ -91,6 +92,7 @@ def test_template_or_paste_option_overrides_preselected_letter_to_copy(staff, sc
     assert list(read_texts(scenario)) == ["de"]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("data", [{}, {"text": "Mine.", "file": b"Theirs."}], ids=["neither", "both"])
 def test_new_letter_requires_exactly_one_of_text_and_file(staff, scenario, data):
     files = {"file": (io.BytesIO(data["file"]), "a.txt")} if data else {}
@@ -132,6 +134,7 @@ def test_a_malformed_editor_document_changes_nothing(staff, scenario, document):
     assert read_texts(scenario) == before
 
 
+@pytest.mark.variation
 def test_editor_error_message_quotes_the_passage(staff, scenario):
     start(staff, scenario, text="Re: Fees\n\nWe filmed this 𠀀 in May.")
     assert "“We filmed this 𠀀 in May.”: Replace the character" in text_of(
@@ -190,6 +193,7 @@ def test_consecutive_insertions_keep_their_order(scenario, imported_revision, or
     ]
 
 
+@pytest.mark.variation
 def test_proposals_on_identical_table_cells_change_the_right_cell(scenario, imported_revision):
     section = imported_revision.document.sections["en"][1]
     north, south = ((section.id, block.id) for block in section.blocks if block.text == "Yes")

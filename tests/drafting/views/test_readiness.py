@@ -12,6 +12,8 @@ from tests.application.small_app import client_of
 from tests.signoffs.scenario import SignoffScenario, build_scenario
 from tests.support.scenarios.editor_form import get_form_fields
 
+pytestmark = pytest.mark.variation
+
 
 @pytest.fixture
 def scenario(app: Flask) -> SignoffScenario:

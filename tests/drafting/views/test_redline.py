@@ -14,6 +14,8 @@ from tests.application.small_app import client_of
 from tests.lib.pdf.poppler import extract_pdf_pages
 from tests.signoffs.scenario import DUE, LATER, SignoffScenario, build_scenario
 
+pytestmark = pytest.mark.variation
+
 SINCE = "View changes since your company signed"
 
 

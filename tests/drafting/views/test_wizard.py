@@ -160,6 +160,7 @@ def test_completing_every_wizard_step_creates_letter(app: Flask, scenario: Signo
     assert get_state(scenario).parts == {}, "the wizard is reset for the next letter"
 
 
+@pytest.mark.variation
 def test_incomplete_step_is_saved_and_overview_lists_missing_answers(
     app: Flask, scenario: SignoffScenario
 ) -> None:
@@ -201,6 +202,7 @@ def test_stale_step_save_is_rejected_and_shows_both_answers(app: Flask, scenario
     ), "each step has its own version"
 
 
+@pytest.mark.variation
 def test_list_entries_are_added_moved_and_removed_without_javascript(
     app: Flask, scenario: SignoffScenario
 ) -> None:
@@ -284,6 +286,7 @@ def test_continuing_saves_the_page_and_shows_its_errors(app: Flask, scenario: Si
     )
 
 
+@pytest.mark.variation
 def test_an_invalid_step_prevents_creating_the_letter(app: Flask, scenario: SignoffScenario) -> None:
     staff = client_of(app, scenario.staff)
     staff.post(
@@ -296,6 +299,7 @@ def test_an_invalid_step_prevents_creating_the_letter(app: Flask, scenario: Sign
     assert "Check these answers: Letter languages" in response.text
 
 
+@pytest.mark.variation
 def test_missing_exhibit_files_are_reported_in_the_editor(app: Flask) -> None:
     scenario = build_scenario(1)
     staff = client_of(app, scenario.staff)
@@ -325,6 +329,7 @@ def test_letter_without_template_brief_cannot_start_wizard(app: Flask) -> None:
     assert db.read(list_missing_exhibits, scenario.staff, scenario.campaign_id) == ()
 
 
+@pytest.mark.variation
 def test_wizard_rejects_members_and_unknown_steps_or_campaigns(app: Flask, scenario: SignoffScenario) -> None:
     member: Actor = scenario.signatories[scenario.member_ids[0]]
     assert member.roles == {Role.signatory}
@@ -335,6 +340,7 @@ def test_wizard_rejects_members_and_unknown_steps_or_campaigns(app: Flask, scena
     assert staff.get(f"/campaigns/{'0' * 32}/brief/law").status_code == 404
 
 
+@pytest.mark.variation
 def test_member_can_be_featured_before_it_takes_part(scenario: SignoffScenario) -> None:
     campaign = db.run(
         campaigns.create_campaign,

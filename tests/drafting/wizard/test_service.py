@@ -66,6 +66,7 @@ def test_compose_and_reset_require_current_wizard_version(scenario):
     assert get_state(scenario).parts == {}
 
 
+@pytest.mark.variation
 def test_wizard_rejects_member_unknown_campaign_and_oversized_answer(scenario):
     member = scenario.signatories[scenario.member_ids[0]]
     with pytest.raises(Forbidden):

@@ -73,6 +73,7 @@ def token_of(link: str) -> str:
 # --- normal flow -----------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("6.4.1", "6.4.3")
 def test_emailed_reset_link_sets_new_password(app, browser):
     assert 'href="/reset"' in browser.get("/sign-in")
@@ -91,6 +92,7 @@ def test_emailed_reset_link_sets_new_password(app, browser):
     assert "using an emailed link" in list_identity_mails()[-1].text
 
 
+@pytest.mark.variation
 def test_worker_sends_reset_email_and_wipes_stored_link(app, browser):
     browser.post("/reset", email=EMAIL)
     drain_worker(app)
@@ -100,6 +102,7 @@ def test_worker_sends_reset_email_and_wipes_stored_link(app, browser):
     assert [(row.state.value, row.secret) for row in rows] == [("sent", None)]
 
 
+@pytest.mark.variation
 def test_reset_email_is_in_japanese_for_japanese_user(app, browser, user):
     update_row(Person, user.id, language="ja")
     browser.post("/reset", email=EMAIL)
@@ -109,6 +112,7 @@ def test_reset_email_is_in_japanese_for_japanese_user(app, browser, user):
     assert "水城 彩 様" in mail.text
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("7.4.3")
 def test_password_reset_ends_all_sessions_and_does_not_sign_in(app, browser, user):
     """This signs out an attacker who has the old password or a copied cookie."""
@@ -119,12 +123,14 @@ def test_password_reset_ends_all_sessions_and_does_not_sign_in(app, browser, use
     assert "/sign-in" in browser.where("/account")
 
 
+@pytest.mark.variation
 def test_reset_request_and_completion_are_recorded_as_account_events(app, browser, user):
     browser.post(request_reset_link(browser), new=NEW_PASSWORD)
     kinds = [event.kind.value for event in db.read(identity.account_events, make_actor(person_id=user.id))]
     assert kinds == ["password_reset", "reset_asked"]
 
 
+@pytest.mark.variation
 def test_reset_email_goes_only_to_current_email_address(app, browser, user):
     update_row(Person, user.id, email="new@mizuki.example", email_key="new@mizuki.example")
     browser.post("/reset", email=EMAIL)
@@ -133,6 +139,7 @@ def test_reset_email_goes_only_to_current_email_address(app, browser, user):
     assert [mail.to for mail in list_identity_mails()] == ["new@mizuki.example"]
 
 
+@pytest.mark.variation
 def test_user_without_password_gets_notice_instead_of_reset_link(app, browser):
     """A reset must not give the users of a company's single sign-on a second way to sign in."""
     make_account("oidc@mizuki.example", password=None)
@@ -146,6 +153,7 @@ def test_user_without_password_gets_notice_instead_of_reset_link(app, browser):
 # --- attacks --------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 @hostile
 @pytest.mark.asvs("6.5.1")
 def test_reset_link_works_only_once(app, browser):
@@ -192,6 +200,7 @@ def test_only_one_concurrent_use_of_reset_link_succeeds(app, browser, monkeypatc
     assert can_sign_in(app, f"{succeeded[0]} crows above the harbour")
 
 
+@pytest.mark.variation
 @hostile
 @pytest.mark.asvs("6.4.1")
 def test_reset_link_expires_after_thirty_minutes(user, app, browser):
@@ -209,6 +218,7 @@ def test_reset_link_expires_after_thirty_minutes(user, app, browser):
             identity.reset_password(make_actor(at=late), token=token, new=NEW_PASSWORD)
 
 
+@pytest.mark.variation
 @hostile
 def test_only_newest_reset_link_works(app, browser):
     older = request_reset_link(browser)
@@ -218,6 +228,7 @@ def test_only_newest_reset_link_works(app, browser):
     browser.post(newer, new=NEW_PASSWORD)
 
 
+@pytest.mark.variation
 @hostile
 def test_password_change_invalidates_reset_link(app, browser):
     link = request_reset_link(browser)
@@ -227,6 +238,7 @@ def test_password_change_invalidates_reset_link(app, browser):
     browser.get(link, 404)
 
 
+@pytest.mark.variation
 @hostile
 def test_reset_link_changes_only_its_owners_password(app, browser, user):
     """Neither the signed-in user nor an email address in the form selects the account."""
@@ -263,6 +275,7 @@ def test_altered_reset_token_is_rejected(app, browser, altered):
     assert EMAIL not in response.text
 
 
+@pytest.mark.variation
 @hostile
 @pytest.mark.parametrize("method", ["get", "head", "options"])
 def test_mail_scanner_request_does_not_consume_reset_link(app, browser, method):
@@ -302,6 +315,7 @@ def test_forged_host_headers_do_not_affect_reset_email(app, browser, headers):
         assert "http://localhost:8000/reset/" in list_identity_mails()[-1].text
 
 
+@pytest.mark.variation
 @hostile
 def test_disabling_account_voids_reset_link_and_blocks_new_ones(app, browser, user):
     link = request_reset_link(browser)
@@ -315,6 +329,7 @@ def test_disabling_account_voids_reset_link_and_blocks_new_ones(app, browser, us
     assert not can_sign_in(app, NEW_PASSWORD)
 
 
+@pytest.mark.variation
 @hostile
 def test_reset_fails_if_account_is_disabled_during_request(app, browser, user, monkeypatch):
     token = token_of(request_reset_link(browser))
@@ -345,6 +360,7 @@ def test_weak_or_unchanged_password_is_rejected_and_reset_link_stays_valid(app, 
     assert can_sign_in(app, NEW_PASSWORD)
 
 
+@pytest.mark.variation
 @hostile
 @pytest.mark.parametrize("page", ["ask", "set"])
 def test_reset_forms_require_csrf_token(app, browser, page):
@@ -357,6 +373,7 @@ def test_reset_forms_require_csrf_token(app, browser, page):
     assert can_sign_in(app, PASSWORD)
 
 
+@pytest.mark.variation
 @hostile
 @pytest.mark.parametrize("target", ["https://evil.example", "//evil.example", "/\\evil.example"])
 def test_reset_pages_ignore_external_redirect_target(app, browser, target):
@@ -373,6 +390,7 @@ def strip_random_values(text: str) -> str:
     return re.sub(r'(name="csrf_token"[^>]*value=")[^"]+|[0-9a-f]{32}', r"\1", text)
 
 
+@pytest.mark.variation
 @hostile
 @pytest.mark.asvs("6.3.8")
 def test_reset_response_is_identical_for_known_and_unknown_accounts(app, user):
@@ -399,6 +417,7 @@ def test_reset_response_is_identical_for_known_and_unknown_accounts(app, user):
     assert len(responses) == 1
 
 
+@pytest.mark.variation
 @hostile
 def test_reset_request_runs_same_sql_for_known_and_unknown_accounts(app, browser):
     """The worker looks up the account later, so the response time reveals nothing."""
@@ -418,6 +437,7 @@ def test_reset_request_runs_same_sql_for_known_and_unknown_accounts(app, browser
     assert not [sql for sql in runs[0] if "person " in sql.partition("FROM")[2]]
 
 
+@pytest.mark.variation
 @hostile
 def test_reset_emails_per_account_are_limited_per_hour(app, browser):
     """The limit applies across subnets, and the response does not reveal that it was reached."""
@@ -433,6 +453,7 @@ def test_reset_emails_per_account_are_limited_per_hour(app, browser):
     assert len(list_identity_mails("reset")) == password_reset.MAX_RESET_EMAILS + 1
 
 
+@pytest.mark.variation
 @hostile
 def test_repeated_reset_requests_get_429_with_retry_delay(app, browser):
     for _ in range(3):
@@ -444,6 +465,7 @@ def test_repeated_reset_requests_get_429_with_retry_delay(app, browser):
     PageValidator(response.text)
 
 
+@pytest.mark.variation
 @hostile
 def test_reset_flood_from_another_ip_does_not_block_account_owner(app, browser):
     attacker = Browser(app)
@@ -454,6 +476,7 @@ def test_reset_flood_from_another_ip_does_not_block_account_owner(app, browser):
     assert browser.post("/reset", email=EMAIL) == "/reset/sent"
 
 
+@pytest.mark.variation
 @hostile
 @pytest.mark.parametrize(
     "email",
@@ -473,6 +496,7 @@ def test_reset_email_field_cannot_inject_recipients_or_headers(app, browser, ema
     assert "evil" not in "".join(mail.to + mail.subject + mail.text for mail in list_identity_mails())
 
 
+@pytest.mark.variation
 @hostile
 @pytest.mark.parametrize(
     "lookalike",
@@ -484,6 +508,7 @@ def test_lookalike_email_address_gets_no_reset_email(app, browser, lookalike):
     assert list_identity_mails() == []
 
 
+@pytest.mark.variation
 @hostile
 def test_reset_for_full_width_address_is_sent_only_to_stored_address(app, browser):
     """The typed address normalizes to the account's, and the email goes to the confirmed one."""
@@ -494,6 +519,7 @@ def test_reset_for_full_width_address_is_sent_only_to_stored_address(app, browse
     assert {mail.to for mail in list_identity_mails()} == {EMAIL}
 
 
+@pytest.mark.variation
 @hostile
 @pytest.mark.asvs("6.4.3")
 def test_password_reset_keeps_second_factors_and_ends_verified_session(app, browser, user):
@@ -528,6 +554,7 @@ def test_password_reset_keeps_second_factors_and_ends_verified_session(app, brow
     assert "/sign-in" in browser.where("/account")
 
 
+@pytest.mark.variation
 @hostile
 def test_reset_tokens_are_not_interchangeable_with_other_tokens(app, browser, user):
     invitation_token = db.run(
@@ -548,6 +575,7 @@ def test_reset_tokens_are_not_interchangeable_with_other_tokens(app, browser, us
     assert "/sign-in" in browser.where("/account")
 
 
+@pytest.mark.variation
 @hostile
 def test_reset_token_is_not_stored_or_logged_in_plain_text(app, browser, caplog):
     caplog.set_level(logging.DEBUG)
@@ -564,6 +592,7 @@ def test_reset_token_is_not_stored_or_logged_in_plain_text(app, browser, caplog)
     assert token not in "".join(record.getMessage() for record in portal_records)
 
 
+@pytest.mark.variation
 @hostile
 def test_reset_page_does_not_leak_token_through_referrer(app, browser):
     """The page also has no external resources or links."""
@@ -576,6 +605,7 @@ def test_reset_page_does_not_leak_token_through_referrer(app, browser):
     assert response.text.count(token_of(link)) == response.text.count(f'name="next" value="{link}"')
 
 
+@pytest.mark.variation
 def test_reset_form_over_https_accepts_origin_only_referrer(user, tmp_path):
     app = small_app(tmp_path, base_url="https://portal.alliance.example")
     https = {"base_url": "https://portal.alliance.example"}
@@ -593,6 +623,7 @@ def test_reset_form_over_https_accepts_origin_only_referrer(user, tmp_path):
     assert response.status_code == 303, response.text
 
 
+@pytest.mark.variation
 @hostile
 def test_guessing_reset_tokens_is_rate_limited_per_ip(app, browser):
     statuses = [browser.client.get(f"/reset/{number}").status_code for number in range(40)]
@@ -603,6 +634,7 @@ def test_guessing_reset_tokens_is_rate_limited_per_ip(app, browser):
     other.get(request_reset_link(other))
 
 
+@pytest.mark.variation
 @hostile
 def test_staff_pages_do_not_show_reset_link(app, browser, user):
     admin = make_account("boss@alliance.example", "Boss")
@@ -620,6 +652,7 @@ def test_staff_pages_do_not_show_reset_link(app, browser, user):
         assert token not in signed_in.get(path)
 
 
+@pytest.mark.variation
 def test_reset_job_records_requesters_ip_address(app, browser, user):
     visitor = Browser(app)
     visitor.client.environ_base["REMOTE_ADDR"] = "203.0.113.77"

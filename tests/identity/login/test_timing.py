@@ -18,6 +18,8 @@ from tests.identity.accounts import Browser, make_account, small_app, update_row
 from tests.support.sessions import ensure_authenticator
 from tests.support.tiers import SHORT_SOAK, SOAK
 
+pytestmark = pytest.mark.variation
+
 ATTEMPTS = 200 if SOAK else 15 if SHORT_SOAK else 1
 MAX_SPREAD = 0.020
 """The largest allowed difference between medians, in seconds."""

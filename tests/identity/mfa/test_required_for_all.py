@@ -51,6 +51,7 @@ def browser(app):
     return viewer
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("6.3.3")
 def test_requiring_second_factor_redirects_signed_in_user_to_setup(browser):
     browser.get("/search")
@@ -64,6 +65,7 @@ def test_requiring_second_factor_redirects_signed_in_user_to_setup(browser):
     assert "/sign-in" in new_browser.where("/search")
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("6.3.3")
 def test_form_sent_without_required_second_factor_is_retained_but_not_applied(browser):
     token = browser.token("/account")
@@ -73,6 +75,7 @@ def test_form_sent_without_required_second_factor_is_retained_but_not_applied(br
     assert "Your changes were not applied, but you do not need to re-enter them" in response.text
 
 
+@pytest.mark.variation
 def test_viewer_needs_no_second_factor_when_setting_is_off(browser):
     browser.get("/search")
     require_second_factor(True)
@@ -91,6 +94,7 @@ def test_last_second_factor_cannot_be_removed_while_required_for_all(app):
     assert browser.post("/account/app/remove", page="/account") == "/account"
 
 
+@pytest.mark.variation
 def test_user_without_seat_is_not_prompted_for_second_factor(app):
     require_second_factor(True)
     db.run(members.end_seat, make_system_actor(), seat_id=app.seat.id)
@@ -100,6 +104,7 @@ def test_user_without_seat_is_not_prompted_for_second_factor(app):
     assert browser.where("/search").startswith("/seats")
 
 
+@pytest.mark.variation
 def test_administrator_toggles_second_factor_requirement_on_association_page(app):
     person = db.run(identity.create_person, make_system_actor(), email="s@a.example", name="S", language="en")
     roles = [Role.administrator, Role.case_manager]

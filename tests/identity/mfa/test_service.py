@@ -118,6 +118,7 @@ def list_log_kinds(database) -> list[str]:
 # --- two-step sign-in ---------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("6.3.3", "6.3.4")
 def test_enrolled_user_gets_session_only_after_valid_second_factor(person, database):
     enrol_app(person)
@@ -152,6 +153,7 @@ def test_second_sign_in_step_expires_after_ten_minutes(person):
     assert db.read(identity.get_second_step, anonymous(601), token=step.token) is None
 
 
+@pytest.mark.variation
 def test_password_change_cancels_pending_second_step(person):
     enrol_app(person)
     step = identity.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
@@ -164,6 +166,7 @@ def test_password_change_cancels_pending_second_step(person):
         )
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("6.3.1")
 def test_wrong_totp_codes_trigger_delay_that_also_blocks_correct_code(person):
     enrol_app(person)
@@ -221,6 +224,7 @@ def test_totp_matches_rfc_6238_vectors_and_accepts_full_width_digits():
     assert totp.verify_totp_code(secret, f" {wide[:3]} {wide[3:]}", AT, 0) == totp.get_time_step(AT)
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("6.5.3", "6.5.4", "6.5.2")
 def test_totp_secrets_and_recovery_codes_are_random_and_not_stored_in_plain_text(person, database):
     assert len({totp.new_secret() for _ in range(50)}) == 50
@@ -239,6 +243,7 @@ def test_totp_secrets_and_recovery_codes_are_random_and_not_stored_in_plain_text
     assert not {recovery_code.replace("-", "") for recovery_code in codes} & set(hashes)
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("6.5.1")
 def test_recovery_code_works_once_notifies_user_and_allows_factor_change(person, database):
     enrol_app(person)
@@ -265,6 +270,7 @@ def test_recovery_code_works_once_notifies_user_and_allows_factor_change(person,
         )
 
 
+@pytest.mark.variation
 def test_recovery_code_is_rejected_as_step_up_for_signoff(person):
     enrol_app(person)
     codes = totp.new_recovery_codes()
@@ -280,6 +286,7 @@ def test_recovery_code_is_rejected_as_step_up_for_signoff(person):
         )
 
 
+@pytest.mark.variation
 def test_another_users_recovery_code_is_rejected(person):
     other = db.run(
         identity.create_person,
@@ -302,6 +309,7 @@ def test_another_users_recovery_code_is_rejected(person):
 # --- passkeys -----------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_passkey_sign_in_counts_as_two_factors(person, database):
     device = enrol_passkey(person)
     grant = identity.sign_in_with_passkey(anonymous(5), answer=device.sign(sign_in_options()))
@@ -313,6 +321,7 @@ def test_passkey_sign_in_counts_as_two_factors(person, database):
     assert "identity:factor:added" in list_log_kinds(database)
 
 
+@pytest.mark.variation
 def test_passkey_is_accepted_as_second_step_after_password(person):
     device = enrol_passkey(person)
     step = identity.sign_in(anonymous(5), email=EMAIL, password=PASSWORD)
@@ -419,6 +428,7 @@ def test_invalid_passkey_response_consumes_challenge(person):
             identity.sign_in_with_passkey(anonymous(), answer=answer)
 
 
+@pytest.mark.variation
 def test_decreased_passkey_counter_is_rejected_and_reported(person, database):
     device = enrol_passkey(person)
     device.count = 40
@@ -446,6 +456,7 @@ def test_passkey_without_signature_counter_is_accepted(person):
         assert grant.person_id == person.id
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "overrides", [{"rp_id": "evil.example"}, {"origin": "https://localhost:8000"}, {"flags": 1}]
 )
@@ -521,6 +532,7 @@ def test_passkey_step_up_is_bound_to_one_permission_and_object(person):
             step_up.perform_step_up(grant.token, permission, binding, answer, anonymous())
 
 
+@pytest.mark.variation
 def test_passkey_step_up_is_rejected_for_other_session_other_user_or_when_late(person):
     device, grant, other_grant = enrol_passkey(person), start_session(person), start_session(person)
     answer = sign_step_up_challenge(device, grant, Permission.signoff_place, "x")
@@ -543,6 +555,7 @@ def test_passkey_step_up_is_rejected_for_other_session_other_user_or_when_late(p
         step_up.perform_step_up(grant.token, Permission.signoff_place, "x", answer, anonymous(301))
 
 
+@pytest.mark.variation
 def test_password_step_up_of_enrolled_user_requires_two_factor_session(person):
     weak = start_session(person)
     step_up.perform_step_up(
@@ -576,6 +589,7 @@ def test_password_step_up_of_enrolled_user_requires_two_factor_session(person):
     )
 
 
+@pytest.mark.variation
 def test_upgrading_session_with_second_factor_rotates_token(person):
     enrol_app(person)
     weak = start_session(person)
@@ -590,6 +604,7 @@ def test_upgrading_session_with_second_factor_rotates_token(person):
 # --- factor changes -----------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("7.4.3")
 def test_removing_passkey_requires_step_up_notifies_and_ends_other_sessions(person, database):
     device, grant = enrol_passkey(person), start_session(person, FactorKind.passkey)
@@ -630,6 +645,7 @@ def test_user_who_needs_second_factor_can_remove_any_but_the_last(person):
         db.run(identity.remove_app, factor_change_actor(person), **arguments)
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("6.2.1")
 def test_short_password_is_allowed_only_with_second_factor(person):
     short, grant = "harb0ur7", start_session(person)
@@ -647,6 +663,7 @@ def test_short_password_is_allowed_only_with_second_factor(person):
     db.run(identity.remove_app, factor_change_actor(person), **arguments)
 
 
+@pytest.mark.variation
 def test_another_users_passkey_cannot_be_renamed_or_removed(person):
     other = db.run(
         identity.create_person,
@@ -699,6 +716,7 @@ def test_renewing_recovery_codes_invalidates_old_codes(person, database):
     )
 
 
+@pytest.mark.variation
 def test_wrong_password_does_not_reveal_second_factor(person):
     enrol_app(person)
     for email in (EMAIL, "nobody@mizuki.example"):

@@ -67,6 +67,7 @@ def test_arbitrary_password_is_accepted_or_gets_a_readable_error(text):
     assert error is None or error.render("ja")
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("11.4.2", "11.4.4")
 def test_password_hash_is_salted_argon2id_with_expected_cost():
     stored = passwords.hash_password("four ginkgo leaves")
@@ -79,12 +80,14 @@ def test_password_hash_is_salted_argon2id_with_expected_cost():
     assert not passwords.verify_password(stored, "x" * 5_000_000)
 
 
+@pytest.mark.variation
 def test_password_is_unicode_normalized_before_verification():
     assert passwords.verify_password(
         passwords.hash_password("ｆｏｕｒ ginkgo ﾊﾞ leaves é"), "four ginkgo バ leaves é"
     )
 
 
+@pytest.mark.variation
 def test_unknown_account_verifies_dummy_hash_of_equal_cost(monkeypatch):
     """The soak measures the resulting response times (test_timing.py)."""
     stored, verified = passwords.hash_password("four ginkgo leaves"), []
@@ -142,6 +145,7 @@ def test_invalid_email_address_is_rejected(address):
     assert get_email_error(address) is not None
 
 
+@pytest.mark.variation
 def test_shared_hash_applies_only_to_given_password_inside_context_manager():
     with passwords.share_password_hash("published"):
         shared = passwords.hash_password("published")

@@ -104,6 +104,7 @@ def test_choosing_language_requires_user_and_ignores_unknown_language(database):
 # --- the language of pages --------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_account_language_replaces_anonymous_choice_after_sign_in(browser):
     browser.post("/language", language="en", page="/verify", next="/verify")
     assert page_language(browser.get("/verify")) == "en"
@@ -114,6 +115,7 @@ def test_account_language_replaces_anonymous_choice_after_sign_in(browser):
     assert page_language(browser.get("/sign-in")) == "ja"  # The same user is still at the browser.
 
 
+@pytest.mark.variation
 def test_language_chosen_while_signed_in_is_saved_to_account(signed_in, person):
     assert signed_in.post("/language", language="en", page="/account", next="/account") == "/account"
     assert page_language(signed_in.get("/account")) == "en"
@@ -125,18 +127,21 @@ def test_language_chosen_while_signed_in_is_saved_to_account(signed_in, person):
     assert load_person(person).language == "en"
 
 
+@pytest.mark.variation
 def test_get_request_does_not_change_language(signed_in, person):
     response = signed_in.client.get("/language?language=en")
     assert response.status_code == 405
     assert load_person(person).language == "ja"
 
 
+@pytest.mark.variation
 def test_error_pages_use_account_language(signed_in):
     assert "ページが見つからない" in signed_in.get("/nothing-here", 404)
     signed_in.post("/language", language="en", page="/account", next="/account")
     assert "This page does not exist" in signed_in.get("/nothing-here", 404)
 
 
+@pytest.mark.variation
 def test_confirmation_message_uses_newly_chosen_language(signed_in):
     signed_in.post("/account", **{**ACCOUNT, "language": "en"})
     assert "Account updated." in signed_in.get("/account")
@@ -145,6 +150,7 @@ def test_confirmation_message_uses_newly_chosen_language(signed_in):
 # --- dates, zones, appearance -----------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_calendar_preference_applies_to_pages_immediately(signed_in):
     year = datetime.now(ZoneInfo("Asia/Tokyo")).year
     assert f"{year}年" in signed_in.get("/account")
@@ -154,6 +160,7 @@ def test_calendar_preference_applies_to_pages_immediately(signed_in):
     assert f"{year}年" not in re.sub(r"<option.*?</option>", "", page)
 
 
+@pytest.mark.variation
 def test_time_zone_preference_applies_to_pages_immediately(signed_in):
     assert 'class="zone">JST<' in signed_in.get("/account")
     signed_in.post("/account", **{**ACCOUNT, "timezone": "America/Los_Angeles"})
@@ -162,6 +169,7 @@ def test_time_zone_preference_applies_to_pages_immediately(signed_in):
     assert re.search(r'class="zone">P[SD]T<', page)
 
 
+@pytest.mark.variation
 def test_appearance_preference_sets_page_theme(signed_in):
     assert "data-theme" not in signed_in.get("/account").split("<head>")[0]
     for theme in ("dark", "light"):
@@ -171,12 +179,14 @@ def test_appearance_preference_sets_page_theme(signed_in):
     assert "data-theme" not in signed_in.get("/account").split("<head>")[0]
 
 
+@pytest.mark.variation
 def test_invalid_time_zone_shows_field_error(signed_in, person):
     page = signed_in.post("/account", 422, **{**ACCOUNT, "timezone": "Mars/Olympus"})
     assert 'id="timezone-error"' in page
     assert load_person(person).timezone is None
 
 
+@pytest.mark.variation
 def test_association_calendar_applies_unless_user_chooses_one(signed_in, person):
     act = make_actor(Role.administrator, person_id=person.id)
     names = {"en": "Fictional Content Alliance", "ja": "架空コンテンツ連合会"}
@@ -223,11 +233,13 @@ def test_email_uses_recipients_calendar_and_time_zone(browser, person):
     assert "Fri, 18 Dec 2026, 09:00 CET" in english
 
 
+@pytest.mark.variation
 def test_recipient_without_account_gets_default_preferences(browser):
     mail = mailer.get_mailer()
     assert mail.reader("nobody@nowhere.example") == mailer.RecipientPreferences("Asia/Tokyo", era=False)
 
 
+@pytest.mark.variation
 def test_email_greets_recipient_at_most_once(browser, person):
     for template, extra in {
         "signoffs/complete": {},
@@ -245,6 +257,7 @@ def test_email_greets_recipient_at_most_once(browser, person):
         assert "様" not in text, template
 
 
+@pytest.mark.variation
 def test_account_page_shows_email_preview(signed_in):
     signed_in.post("/account", **{**ACCOUNT, "calendar": "era"})
     page = signed_in.get("/account")

@@ -341,6 +341,7 @@ def cases(table: dict[str, tuple[str, ProviderFaults]]):
 # --- valid providers -----------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("V10.5.2")
 def test_valid_provider_response_signs_user_in(world: SsoWorld) -> None:
     """The baseline for all other cases: without an injected fault, sign-in succeeds."""
@@ -359,6 +360,7 @@ def load_session(token: str):
     return db.read(lambda session, act: identity.load_session(session, token, act.at), make_anonymous_actor())
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("algorithm", "kind"), [("RS256", "RSA"), ("PS256", "RSA"), ("ES256", "EC"), ("EdDSA", "OKP")]
 )
@@ -465,6 +467,7 @@ def test_unknown_key_id_triggers_rate_limited_jwks_refetch(world: SsoWorld, monk
 # --- codes and states -----------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V10.1.2")
 def test_sso_state_cannot_be_reused(world: SsoWorld) -> None:
@@ -474,6 +477,7 @@ def test_sso_state_cannot_be_reused(world: SsoWorld) -> None:
     assert_rejected(world, "state", lambda: world.back(response))
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_rejected_callback_consumes_sso_state(world: SsoWorld) -> None:
     response = world.server.authorize(world.begin())
@@ -481,6 +485,7 @@ def test_rejected_callback_consumes_sso_state(world: SsoWorld) -> None:
     assert_rejected(world, "state", lambda: world.back(response))
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V10.1.2", "V10.2.1")
 def test_sso_state_from_another_browser_is_rejected(world: SsoWorld) -> None:
@@ -491,6 +496,7 @@ def test_sso_state_from_another_browser_is_rejected(world: SsoWorld) -> None:
     assert_rejected(world, "state", lambda: world.back(response, browser=""))
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_expired_sso_state_is_rejected(world: SsoWorld) -> None:
     response = world.server.authorize(world.begin())
@@ -498,6 +504,7 @@ def test_expired_sso_state_is_rejected(world: SsoWorld) -> None:
     assert_rejected(world, "state", lambda: world.back(response, act=late))
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V10.2.2")
 def test_sso_state_from_another_provider_is_rejected(world: SsoWorld) -> None:
@@ -522,6 +529,7 @@ def test_stolen_authorization_code_is_rejected_by_pkce_and_nonce(world: SsoWorld
     assert_rejected(world, "nonce", lambda: world.back({**callback, "code": stolen}))
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("V10.1.2")
 def test_authorization_request_has_random_values_and_omits_pkce_verifier(world: SsoWorld) -> None:
     from urllib.parse import parse_qs, urlsplit
@@ -547,6 +555,7 @@ def test_authorization_request_has_random_values_and_omits_pkce_verifier(world: 
     }
 
 
+@pytest.mark.variation
 def test_oidc_client_authenticates_by_basic_or_post_per_rfc_6749(world: SsoWorld) -> None:
     """RFC 6749 §2.3.1: id and secret are form-encoded before they are joined."""
     import base64
@@ -571,6 +580,7 @@ def test_oidc_client_authenticates_by_basic_or_post_per_rfc_6749(world: SsoWorld
 # --- user identity --------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V10.5.2", "V6.8.1")
 @pytest.mark.parametrize(
@@ -589,6 +599,7 @@ def test_unlinked_subject_cannot_sign_in_by_matching_email_address(world: SsoWor
     assert_rejected(world, "unknown", world.sign_in)
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V6.8.1")
 def test_same_subject_from_another_issuer_is_rejected(world: SsoWorld) -> None:
@@ -600,6 +611,7 @@ def test_same_subject_from_another_issuer_is_rejected(world: SsoWorld) -> None:
         )
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_linked_subject_signing_in_through_another_client_is_rejected(world: SsoWorld) -> None:
     other = world.add_provider(world.other, client_id="another client")
@@ -612,6 +624,7 @@ def test_linked_subject_signing_in_through_another_client_is_rejected(world: Sso
     )
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_disabled_provider_rejects_new_and_pending_sign_ins(world: SsoWorld) -> None:
     response = world.server.authorize(world.begin())
@@ -620,6 +633,7 @@ def test_disabled_provider_rejects_new_and_pending_sign_ins(world: SsoWorld) -> 
     assert_rejected(world, "provider-disabled", world.begin)
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_sign_in_fails_if_provider_is_disabled_during_token_request(world: SsoWorld) -> None:
     """The final check runs under the row lock."""
@@ -632,12 +646,14 @@ def test_sign_in_fails_if_provider_is_disabled_during_token_request(world: SsoWo
     assert_rejected(world, "provider-disabled", world.sign_in)
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_sign_in_with_unknown_provider_raises_not_found(world: SsoWorld) -> None:
     with pytest.raises(NotFound):
         world.begin(provider="f" * 32)
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_disabled_user_cannot_sign_in_with_sso(world: SsoWorld) -> None:
     world.update(
@@ -646,6 +662,7 @@ def test_disabled_user_cannot_sign_in_with_sso(world: SsoWorld) -> None:
     assert_rejected(world, "person-disabled", world.sign_in)
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_user_whose_seat_ended_cannot_sign_in_with_sso(world: SsoWorld) -> None:
     world.update(
@@ -656,6 +673,7 @@ def test_user_whose_seat_ended_cannot_sign_in_with_sso(world: SsoWorld) -> None:
     assert_rejected(world, "no-seat", world.sign_in)
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_user_with_seat_only_at_another_member_cannot_sign_in_with_sso(world: SsoWorld) -> None:
     world.update("UPDATE seat SET member_id = :m WHERE person_id = :id", m=world.other, id=world.mina)
@@ -684,6 +702,7 @@ def test_sso_session_cannot_switch_to_seat_at_another_member(world: SsoWorld) ->
     assert load_session(grant.token).seat_id != "5" * 32
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_sso_callback_is_rejected_while_another_user_is_signed_in(world: SsoWorld) -> None:
     response = world.server.authorize(world.begin())
@@ -707,6 +726,7 @@ def test_linking_company_account_is_idempotent_and_enables_sso_sign_in(world: Ss
     assert grant.person_id == world.aya
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_company_account_linked_to_another_user_cannot_be_linked(world: SsoWorld) -> None:
     assert_rejected(world, "other-person", lambda: world.link(world.aya))
@@ -726,6 +746,7 @@ def test_second_account_at_same_provider_cannot_be_linked(world: SsoWorld) -> No
     assert count_sign_in_rows() == world.before
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_link_callback_is_rejected_unless_same_user_is_signed_in(world: SsoWorld) -> None:
     """The attacker's provider account must not be linked to the user who opens the callback URL."""
@@ -736,6 +757,7 @@ def test_link_callback_is_rejected_unless_same_user_is_signed_in(world: SsoWorld
     assert_rejected(world, "signed-in-as-other", lambda: world.link(world.aya, act=make_anonymous_actor()))
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_linking_requires_fresh_step_up_for_that_provider(world: SsoWorld) -> None:
     from dataclasses import replace
@@ -763,6 +785,7 @@ def test_linking_requires_fresh_step_up_for_that_provider(world: SsoWorld) -> No
     assert count_sign_in_rows() == world.before
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_user_cannot_link_provider_of_another_member(world: SsoWorld) -> None:
     other = world.add_provider(world.other, domains=["hoshi.example"])
@@ -770,6 +793,7 @@ def test_user_cannot_link_provider_of_another_member(world: SsoWorld) -> None:
         world.link(world.aya, provider=other)
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_linking_fails_if_seat_ends_during_token_request(world: SsoWorld) -> None:
     def end_seat(answer):
@@ -784,6 +808,7 @@ def test_linking_fails_if_seat_ends_during_token_request(world: SsoWorld) -> Non
     assert_rejected(world, "no-seat", lambda: world.link(world.aya))
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("V6.8.4")
 def test_linking_requires_recent_sign_in_at_provider(world: SsoWorld) -> None:
     """The maximum age is 12 hours for signing in and 10 minutes for linking."""
@@ -793,6 +818,7 @@ def test_linking_requires_recent_sign_in_at_provider(world: SsoWorld) -> None:
     assert_rejected(world, "auth-time", lambda: world.link(world.aya))
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("V6.8.4")
 def test_auth_time_is_optional_for_provider_without_max_age(world: SsoWorld) -> None:
     world.update("UPDATE oidc_provider SET max_age = NULL")
@@ -844,6 +870,7 @@ def test_sso_invitation_rejects_unverified_or_mismatched_email_address(world: Ss
     assert_rejected(world, reason, lambda: world.sign_in(invitation=token_hash))
 
 
+@pytest.mark.variation
 def test_accepting_invitation_by_sso_creates_linked_account_once(world: SsoWorld) -> None:
     token_hash = world.invite()
     world.server.faults = with_claims(sub="u-7", email="Mina2@Mizuki.example")
@@ -876,6 +903,7 @@ def test_sso_invitation_accepts_email_address_from_userinfo(world: SsoWorld) -> 
     assert world.sign_in(invitation=token_hash).accepted
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.parametrize("userinfo_changes", [{"sub": "u-8"}, {"sub": None}, {"sub": "U-7"}])
 def test_userinfo_for_different_subject_is_rejected(
@@ -889,6 +917,7 @@ def test_userinfo_for_different_subject_is_rejected(
     assert_rejected(world, "userinfo-sub", lambda: world.sign_in(invitation=token_hash))
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_userinfo_is_not_requested_for_linked_user(world: SsoWorld) -> None:
     world.server.requested_paths.clear()
@@ -897,6 +926,7 @@ def test_userinfo_is_not_requested_for_linked_user(world: SsoWorld) -> None:
     assert "/userinfo" not in world.server.requested_paths
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V6.8.1")
 def test_sso_cannot_accept_invitation_for_existing_unlinked_account(world: SsoWorld) -> None:
@@ -906,6 +936,7 @@ def test_sso_cannot_accept_invitation_for_existing_unlinked_account(world: SsoWo
     assert_rejected(world, "known-address", lambda: world.sign_in(invitation=token_hash))
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_subject_linked_to_another_user_cannot_accept_invitation(world: SsoWorld) -> None:
     token_hash = world.invite()
@@ -923,6 +954,7 @@ UNUSABLE_INVITATIONS = {
 }
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @cases(UNUSABLE_INVITATIONS)  # type: ignore[arg-type]
 def test_sso_rejects_closed_expired_or_other_members_invitation(world: SsoWorld, case: str) -> None:
@@ -940,6 +972,7 @@ def test_sso_rejects_unknown_invitation(world: SsoWorld) -> None:
     assert_rejected(world, "invitation", lambda: world.sign_in(invitation="0" * 64))
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_sso_rejects_invitation_revoked_during_sign_in(world: SsoWorld) -> None:
     token_hash = world.invite()

@@ -49,6 +49,7 @@ def list_problems(world: SsoWorld) -> str:
     return " ".join(str(problem) for problem in probe(world).problems)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("kind", VENDORS)
 def test_vendor_preset_handles_invitation_sign_in_linking_and_reauthentication(
     sqlite_world, use_vendor, kind
@@ -77,6 +78,7 @@ def test_entra_may_send_its_verification_claim_as_a_string(sqlite_world, use_ven
     assert accept(sqlite_world, vendor).accepted
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("kind", "claims", "reason"),
     [
@@ -98,6 +100,7 @@ def test_invitation_with_bad_claims_creates_nothing(sqlite_world, use_vendor, ki
     assert count_sign_in_rows() == sqlite_world.before
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("userinfo", "reason"),
     [
@@ -148,6 +151,7 @@ def test_google_user_is_offered_another_way_to_confirm_identity(pages, use_vendo
     assert ("/again" in page, "Sign out, sign back in" in page) == (False, True)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("tenant", ["common", "organizations", "consumers"])
 def test_shared_entra_endpoints_are_rejected(sqlite_world, tenant) -> None:
     issuer = f"https://login.microsoftonline.com/{tenant}/v2.0"

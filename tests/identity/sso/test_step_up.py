@@ -75,6 +75,7 @@ def assert_rejected(reason: str, call, *given) -> None:
     assert caught.value.reason == reason
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("6.8.4", "7.5.3")
 def test_sso_reauthentication_forces_login_and_rotates_session_token(world) -> None:
     act, token = signed_in(world, minutes=20)
@@ -95,6 +96,7 @@ def test_sso_reauthentication_forces_login_and_rotates_session_token(world) -> N
     assert not new.is_strong
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("6.8.4")
 @pytest.mark.hostile("oidc")
 @pytest.mark.parametrize("seconds", [62, 200, 3_600])
@@ -107,6 +109,7 @@ def test_reauthentication_rejects_earlier_provider_sign_in(world, seconds) -> No
     assert_rejected("auth-time", reauthenticate, world, act, token)
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("6.8.4")
 @pytest.mark.hostile("oidc")
 def test_reauthentication_without_auth_time_is_rejected(world) -> None:
@@ -126,6 +129,7 @@ def test_reauthentication_as_different_subject_is_rejected(world) -> None:
     assert_rejected("other-person", reauthenticate, world, act, token)
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_reauthentication_is_rejected_if_portal_user_changed_meanwhile(world) -> None:
     act, token = signed_in(world)
@@ -223,12 +227,14 @@ def test_stale_sso_session_must_reauthenticate_before_enrolling_first_factor(pag
     assert mina.set_up_second_factor() == "/"
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_head_request_does_not_start_reauthentication(pages, mina) -> None:
     response = mina.client.head(f"/oidc/{pages.provider}/again")
     assert (response.status_code, response.headers["Location"]) == (303, pages.server.issuer + "/authorize")
 
 
+@pytest.mark.variation
 def test_password_session_is_not_offered_sso_reauthentication(pages) -> None:
     from tests.support.scenarios.sso_flow import signed_in as by_password
 

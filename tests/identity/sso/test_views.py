@@ -45,6 +45,7 @@ def test_sso_sign_in_returns_user_to_requested_page(world, browser) -> None:
     assert "mina@mizuki.example" in browser.get("/account")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "typed", ["mizuki.example", "MIZUKI.example", "anybody@mizuki.example", " x@mizuki.example "]
 )
@@ -62,6 +63,7 @@ def test_unknown_or_malformed_domain_finds_no_provider(browser, typed) -> None:
     assert 'role="status"' in text
 
 
+@pytest.mark.variation
 def test_provider_lookup_does_not_reveal_whether_account_exists(browser) -> None:
     def text(address: str) -> str:
         page = browser.post("/oidc", 200, address=address)
@@ -81,6 +83,7 @@ def test_provider_lookup_is_rate_limited(browser) -> None:
     assert statuses == {200, 429}
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.parametrize(
     "target", ["https://evil.example/", "//evil.example", "/\\evil.example", "javascript:alert(1)"]
@@ -90,6 +93,7 @@ def test_sso_sign_in_ignores_external_redirect_target(world, browser, target) ->
     assert finish_flow(world, browser, auth_url)[:2] == (303, "/")
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.parametrize("method", ["head", "post", "options"])
 def test_only_get_request_completes_sso_callback(world, browser, method) -> None:
@@ -114,6 +118,7 @@ def test_head_request_does_not_start_sso_flow(world, browser) -> None:
         assert connection.scalar(sa.text("SELECT count(*) FROM challenge WHERE kind = 'oidc'")) == 0
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.parametrize("name", ["state", "code", "iss", "error"])
 def test_duplicate_callback_parameter_is_rejected(world, browser, name) -> None:
@@ -124,6 +129,7 @@ def test_duplicate_callback_parameter_is_rejected(world, browser, name) -> None:
     assert "parameters" in reply.text
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_callback_url_from_another_browser_does_not_sign_in(world, browser) -> None:
     """Login CSRF: the victim's browser follows a link whose sign-in the attacker began."""
@@ -148,6 +154,7 @@ def test_provider_error_description_is_escaped_and_truncated(world, browser) -> 
     assert "x" * 200 not in main
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_provider_error_description_is_hidden_if_state_is_invalid(world, browser) -> None:
     """A crafted link must not put arbitrary text on the page."""
@@ -158,6 +165,7 @@ def test_provider_error_description_is_hidden_if_state_is_invalid(world, browser
     assert "0120" not in reply.text.partition("<main")[2].partition("</main>")[0]
 
 
+@pytest.mark.variation
 def test_sso_error_page_tells_unlinked_user_how_to_link(world, browser) -> None:
     world.server.faults = with_claims(sub="u-9")
     status, _, text = finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
@@ -166,6 +174,7 @@ def test_sso_error_page_tells_unlinked_user_how_to_link(world, browser) -> None:
     assert "<h1>" in text
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("V10.1.1")
 def test_oidc_tokens_and_secret_are_absent_from_pages_cookies_and_database(world, browser) -> None:
     contents: list[str] = []
@@ -181,6 +190,7 @@ def test_oidc_tokens_and_secret_are_absent_from_pages_cookies_and_database(world
         assert secret not in combined
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("V7.2.4")
 def test_sso_sign_in_replaces_session_cookie(world, browser) -> None:
     auth_url = start_flow(browser, f"/oidc/{world.provider}/start")
@@ -197,6 +207,7 @@ def test_signed_in_user_cannot_start_another_sso_sign_in(world) -> None:
     assert browser.client.get(f"/oidc/{world.provider}/start?invitation=x").status_code == 403
 
 
+@pytest.mark.variation
 def test_unreachable_provider_shows_error_page(world, browser) -> None:
     world.server.faults = ProviderFaults(status={"/.well-known/openid-configuration": 500})
     text = browser.get(f"/oidc/{world.provider}/start", 403)
@@ -216,6 +227,7 @@ def test_invitation_page_allows_accepting_with_sso(world, browser) -> None:
     assert "mina2@mizuki.example" in browser.get("/account")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("email", "member"),
     [("x@elsewhere.example", ""), ("x@mizuki.example", "other"), ("aya@mizuki.example", "")],
@@ -322,6 +334,7 @@ def test_administrator_adds_tests_edits_and_disables_provider(world) -> None:
     assert "Disabled since" not in browser.get(provider_page)
 
 
+@pytest.mark.variation
 def test_disabling_provider_ends_sso_sessions_and_notifies_users(world, browser) -> None:
     finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
     browser.get("/account")
@@ -371,6 +384,7 @@ def test_non_administrator_staff_have_at_most_read_access_to_providers(
         assert connection.scalar(sa.text("SELECT disabled_at FROM oidc_provider")) is None
 
 
+@pytest.mark.variation
 def test_member_user_cannot_view_provider_settings(world) -> None:
     browser = signed_in(world, world.aya)
     browser.get(f"/oidc-providers/{world.provider}", 404)
@@ -408,6 +422,7 @@ def test_invalid_provider_setting_is_rejected_with_field_error(world, name, chan
     assert [problem.where for problem in caught.value.problems] == [name]
 
 
+@pytest.mark.variation
 def test_provider_domains_are_stored_as_lowercase_punycode(world) -> None:
     provider_id = world.add_provider(
         world.other, domains=["Mizuki.Example", "水城.example", "xn--1rwq6c.example"], client_id="x"
@@ -440,6 +455,7 @@ def test_sso_egress_policy_follows_base_url_and_private_providers_setting(tmp_pa
     assert policy(**production, RENSHO_PRIVATE_PROVIDERS="yes").private
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_client_secret_is_not_stored_in_plain_text(world) -> None:
     with db.get_database().read.connect() as connection:
@@ -447,6 +463,7 @@ def test_client_secret_is_not_stored_in_plain_text(world) -> None:
     assert b"s:ecret" not in stored
 
 
+@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_disabling_provider_requires_step_up_for_that_provider(world) -> None:
     from portal.core.actor import step_up_binding

@@ -43,6 +43,7 @@ def browser(app):
     return Browser(app)
 
 
+@pytest.mark.variation
 def test_sign_in_returns_to_requested_page_and_sign_out_invalidates_cookie(browser):
     assert "/sign-in?next=/account" in browser.where("/account")
     assert (
@@ -55,6 +56,7 @@ def test_sign_in_returns_to_requested_page_and_sign_out_invalidates_cookie(brows
     assert "/sign-in" in browser.where("/account")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "target",
     ["https://evil.example/", "//evil.example", "/\\evil.example", "javascript:alert(1)", "/\t/evil.example"],
@@ -63,6 +65,7 @@ def test_sign_in_ignores_external_redirect_target(browser, target):
     assert browser.post("/sign-in", email="aya@mizuki.example", password=PASSWORD, next=target) == "/"
 
 
+@pytest.mark.variation
 def test_failed_sign_in_page_is_same_for_known_and_unknown_accounts(browser):
     def page(email):
         text = browser.post("/sign-in", 422, email=email, password="wrong password")
@@ -71,6 +74,7 @@ def test_failed_sign_in_page_is_same_for_known_and_unknown_accounts(browser):
     assert page("aya@mizuki.example") == page("bob@mizuki.example")
 
 
+@pytest.mark.variation
 def test_sign_in_returns_429_after_five_failures(browser):
     for _ in range(5):
         browser.post("/sign-in", 422, email="aya@mizuki.example", password="wrong")
@@ -88,6 +92,7 @@ def test_sign_in_invalidates_earlier_csrf_token(browser):
     )
 
 
+@pytest.mark.variation
 def test_account_page_saves_name_and_rejects_blank_name(browser):
     browser.sign_in("aya@mizuki.example", PASSWORD)
     assert browser.post("/account", name="水城 彩子", language="en") == "/account"
@@ -109,6 +114,7 @@ def test_password_form_validates_input_and_signs_out_other_browsers(app, browser
     other.sign_in("aya@mizuki.example", NEW_PASSWORD)
 
 
+@pytest.mark.variation
 def test_user_revokes_other_and_current_session_on_account_page(app, browser):
     other = Browser(app)
     for client in (browser, other):
@@ -128,6 +134,7 @@ def test_user_revokes_other_and_current_session_on_account_page(app, browser):
     assert browser.post(f"/account/sessions/{rows[0]}/end", page="/account") == "/sign-in"
 
 
+@pytest.mark.variation
 def test_idle_session_redirects_to_sign_in(browser):
     browser.sign_in("aya@mizuki.example", PASSWORD)
     past = datetime.now(UTC) - timedelta(minutes=31)
@@ -138,6 +145,7 @@ def test_idle_session_redirects_to_sign_in(browser):
     assert "/sign-in" in browser.where("/account")
 
 
+@pytest.mark.variation
 def test_sign_in_and_sign_out_require_csrf_token(browser):
     assert (
         browser.client.post(

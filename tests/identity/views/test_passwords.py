@@ -96,6 +96,7 @@ def test_context_specific_password_words_are_blocked_and_documented():
     assert context_words <= documented_words()
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("6.2.6", "6.2.7")
 def test_password_fields_are_masked_and_allow_autocomplete_and_pasting():
     """Every `PasswordField` sets autocomplete, and no script blocks pasting or unmasks a field."""

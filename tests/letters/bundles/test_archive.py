@@ -40,6 +40,7 @@ def ignore_progress(_done: int, _total: int) -> None: ...
 names = st.text(st.sampled_from("ab/-._0"), min_size=1, max_size=12)
 
 
+@pytest.mark.variation
 @given(st.dictionaries(names, st.binary(max_size=50), max_size=8), st.randoms())
 def test_zip_is_identical_for_any_order_of_input_files(files, random):
     shuffled = list(files.items())

@@ -128,6 +128,7 @@ def sealed(authorities, tmp_path_factory):
     ), sealer
 
 
+@pytest.mark.variation
 def test_archival_copy_validates_in_pyhanko_without_network_access(sealed, authorities):
     """The authorities' responses are in the file, and adding them does not count as changing the letter."""
     archival = create_archival_pdf(sealed[0], authority=TimestampAuthority(authorities.url + "tsa"))

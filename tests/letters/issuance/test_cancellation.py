@@ -105,6 +105,7 @@ def test_a_cancelled_letter_is_issued_under_a_new_number_after_a_new_vote(
     assert [str(line) for is_ok, line in health if not is_ok] == []
 
 
+@pytest.mark.variation
 def test_a_cancelled_letter_can_be_abandoned_and_has_no_record(scenario, issue):
     cancel(scenario, issue)
     db.run(signoffs.abandon_letter, scenario.staff, letter_id=scenario.letter_id)
@@ -121,6 +122,7 @@ def test_cancelling_needs_staff_step_up_and_a_reason(scenario, issue):
         cancel(scenario, issue, reason=" ")
 
 
+@pytest.mark.variation
 def test_a_sealed_letter_cannot_be_cancelled(scenario, issue, installation):
     issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     with pytest.raises(Conflict, match="Withdraw it instead"):
@@ -167,6 +169,7 @@ def test_officers_and_members_are_notified_but_only_officers_of_the_reason(scena
     assert REASON not in str(to_members)
 
 
+@pytest.mark.variation
 def test_staff_see_that_the_letter_is_waiting_for_a_time_stamp(
     scenario, issue, database, tmp_path, monkeypatch
 ):

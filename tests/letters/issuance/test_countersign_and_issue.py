@@ -63,6 +63,7 @@ def test_last_countersignature_issues_once_and_advances_the_campaign_stage(scena
     assert db.read(campaigns.get_campaign, scenario.staff, scenario.campaign_id).stage == "letter"
 
 
+@pytest.mark.variation
 def test_countersign_and_issue_needs_an_officer_step_up_and_a_new_signature(scenario, installation):
     scenario.open()
     scenario.carry()
@@ -76,6 +77,7 @@ def test_countersign_and_issue_needs_an_officer_step_up_and_a_new_signature(scen
         db.run(issuance.reserve_issue, scenario.officers[0], letter_id=scenario.letter_id, house=installation)
 
 
+@pytest.mark.variation
 def test_the_signature_is_not_recorded_if_issuing_fails(scenario, installation):
     scenario.open()
     scenario.carry()

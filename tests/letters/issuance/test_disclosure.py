@@ -28,6 +28,7 @@ def campaign(tmp_path, database):
         yield Campaign(app)
 
 
+@pytest.mark.variation
 def test_hidden_members_name_without_its_legal_form_blocks_issuing(campaign):
     campaign.add_sentence("第1社も確認しました。")
     campaign.vote()
@@ -59,6 +60,7 @@ def test_withheld_title_is_not_published_by_an_exhibit_a_reason_or_a_supplement(
     assert "Starfall" not in campaign.project()
 
 
+@pytest.mark.variation
 @pytest.mark.usefixtures("layout_9")
 def test_exhibits_do_not_tell_an_unnamed_signatory_from_a_member_that_did_not_sign(campaign):
     for n, title in enumerate(("Harbour Lights", "Starfall Odyssey", "Autumn Song")):
@@ -168,6 +170,7 @@ def test_officer_is_asked_about_a_title_only_if_no_signatory_lists_it(campaign, 
     assert bool(campaign.list_questions()) == is_joint
 
 
+@pytest.mark.variation
 def test_sole_member_of_a_required_category_is_warned_and_not_identified(campaign):
     campaign.vote(
         {

@@ -31,6 +31,7 @@ def case(app):
     return case
 
 
+@pytest.mark.variation
 def test_typed_text_asks_a_person_but_blocks_no_program_or_published_text(case):
     case.vote()
     campaign_id = case.scenario.campaign_id
@@ -40,6 +41,7 @@ def test_typed_text_asks_a_person_but_blocks_no_program_or_published_text(case):
     assert db.fetch(is_publishable, campaign_id, SENTENCE)
 
 
+@pytest.mark.variation
 def test_letter_text_raises_the_question_only_for_a_withheld_name(case):
     case.add_sentence(f"Thank you. {SENTENCE} Momiji has not.")
     case.vote()

@@ -14,6 +14,8 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.rounds import frame
 from tests.support.disclosure import Campaign
 
+pytestmark = pytest.mark.variation
+
 
 @pytest.fixture
 def case(app):

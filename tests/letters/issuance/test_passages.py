@@ -54,6 +54,7 @@ def test_officer_is_not_asked_about_a_passage_that_its_signer_was_shown(case):
     assert case.list_questions() == []
 
 
+@pytest.mark.variation
 def test_officer_is_asked_about_a_public_signer_in_a_letter_without_names(case, monkeypatch):
     monkeypatch.setattr(publication, "find_publication_choice", lambda *_args: Publication.letter)
     case.add_sentence("We cite Company 0 here.")
@@ -87,6 +88,7 @@ def test_keep_is_logged_and_covers_only_the_chosen_passages(case):
     assert "letters:passages:kept" in db.fetch(lambda session: session.scalars(query).all())
 
 
+@pytest.mark.variation
 @pytest.mark.usefixtures("layout_9")
 def test_passage_with_several_secrets_is_one_question(case):
     case.add_sentence("Thank you. We cite Company 1 and Company 2 here.")
@@ -97,6 +99,7 @@ def test_passage_with_several_secrets_is_one_question(case):
     assert "Report by" in str(case.issue(keep=list_targets(case)).editions[-1].projection)
 
 
+@pytest.mark.variation
 @pytest.mark.usefixtures("layout_9")
 def test_exhibit_is_one_question_that_shows_every_passage(case):
     case.list_works(1, "Bloom")
@@ -110,6 +113,7 @@ def test_exhibit_is_one_question_that_shows_every_passage(case):
         assert (passage in omitted, passage in kept) == (False, True)
 
 
+@pytest.mark.variation
 @pytest.mark.usefixtures("layout_9")
 def test_officer_and_signer_are_told_that_an_omission_may_be_noticed(case):
     case.add_exhibit("Report by Company 1")
@@ -119,6 +123,7 @@ def test_officer_and_signer_are_told_that_an_omission_may_be_noticed(case):
     assert ["may notice the omission" in case.read_as(n) for n in (0, 1)] == [False, True]
 
 
+@pytest.mark.variation
 @pytest.mark.usefixtures("layout_9")
 def test_exhibit_may_repeat_a_title_in_the_text_but_not_name_its_owner(case):
     case.list_works(2, "Bloom")
@@ -169,6 +174,7 @@ def test_follow_up_repeats_a_printed_exhibit_until_it_is_narrowed_or_withdrawn(c
     assert "Report by" not in case.project()
 
 
+@pytest.mark.variation
 def test_signer_details_are_omitted_unless_kept(case, monkeypatch):
     signer = {"name": "Ann Lee", "title": {"en": "Adviser to Company 2"}, "date": "2026-01-01"}
     monkeypatch.setattr(snapshot, "describe_signer", lambda *_args: signer)

@@ -27,7 +27,7 @@ from tests.letters.world import open_test_installation
 from tests.support.scenarios.races import UNLOCKED_TIMEOUT, Meeting, together
 from tests.support.tiers import SOAK
 
-pytestmark = pytest.mark.both_databases
+pytestmark = [pytest.mark.variation, pytest.mark.both_databases]
 
 THREADS = 40
 

@@ -27,6 +27,7 @@ Sport,Regatta returns,Tom Vale,https://herald.example/company-1-inc/regatta
 """
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("layout", "cells"), [(7, "other,,"), (8, f",,{URL}")])
 def test_url_is_listed_only_if_the_signing_form_said_so(tmp_path, database, monkeypatch, layout, cells):
     monkeypatch.setattr(layouts, "CURRENT", layout)

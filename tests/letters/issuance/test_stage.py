@@ -1,9 +1,13 @@
 """Issuing a letter ends a case's private outreach."""
 
+import pytest
+
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.letters.issuance.service import reserve_issue
 from tests.letters.world import open_test_installation
+
+pytestmark = pytest.mark.variation
 
 
 def test_reserving_moves_to_the_letter_stage_and_the_move_may_be_repeated(database, make_scenario, tmp_path):

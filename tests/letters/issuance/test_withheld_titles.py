@@ -11,6 +11,8 @@ from portal.signoffs.voiding.service import void_approval
 from tests.application.small_app import client_of
 from tests.support.disclosure import HIDDEN, Campaign
 
+pytestmark = pytest.mark.variation
+
 PUBLIC, WITHHELD = "Harbour Lights", "Starfall Odyssey"
 
 

@@ -56,6 +56,7 @@ def test_every_page_of_a_rehearsal_certificate_is_stamped():
     )
 
 
+@pytest.mark.variation
 def test_certificate_rendering_is_deterministic():
     assert render_certificate_pdf(make_full_record()) == render_certificate_pdf(make_full_record())
 
@@ -122,6 +123,7 @@ def test_older_certificate_gains_no_note_on_territory_counts():
     assert "Thesefigurescount" not in text
 
 
+@pytest.mark.variation
 def test_certificate_charts_depend_only_on_the_record():
     assert render_certificate_pdf(make_record_with_charts()) == render_certificate_pdf(
         make_record_with_charts()
@@ -135,6 +137,7 @@ def test_certificate_without_a_vote_summary_has_no_charts():
     assert extract_alt_texts(render_certificate_pdf(make_full_record())) == []
 
 
+@pytest.mark.variation
 def test_certificate_omits_charts_that_have_no_data():
     pdf = render_certificate_pdf(make_record_with_charts(approvals=[], works=[]))
     assert len(extract_alt_texts(pdf)) == 2

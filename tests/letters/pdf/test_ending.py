@@ -191,6 +191,7 @@ def test_name_without_a_logo_fills_the_place_of_the_logo():
     assert tops["Ishikari"] < tops["Aoba"] - 10
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("officers", "count"),
     [([OFFICER], 1), ([{**OFFICER, "signature": describe_image(CHART)}], 2), ([OFFICER] * 5, 9)],
@@ -201,6 +202,7 @@ def test_japanese_letter_repeats_its_officers_only_if_that_adds_something(office
     assert "".join(read_pages(render(record))).count("理事長") == count
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("members", "works", "exhibits", "differ"),
     [
@@ -227,6 +229,7 @@ def test_only_a_recipient_edition_that_differs_is_marked(members, works, exhibit
     )
 
 
+@pytest.mark.variation
 def test_certificate_has_the_evidence_that_the_letter_does_not_print():
     full = build_full_record(make_letter_content(4, pdf=UPLOAD), SIGNATORIES, (), salt=SALT)
     certificate = "".join(read_pages(render_certificate_pdf(full)))

@@ -145,6 +145,7 @@ def test_hostile_name_is_printed_exactly_or_quoted_in_the_error(field):
     assert misprinted == []
 
 
+@pytest.mark.variation
 @pytest.mark.hostile
 def test_pdf_keywords_in_names_do_not_break_seal_verification():
     """Names are uncompressed in the title, outline and metadata, where programs search for a signature."""
@@ -188,6 +189,7 @@ def carried(sqlite_database, make_scenario):
     return scenario
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("name", ["試験 花子𠀀", "Hanako \u202enekihS"])
 def test_officer_with_an_unprintable_name_cannot_countersign(carried, name):
     rename_officer(carried, name)
@@ -195,6 +197,7 @@ def test_officer_with_an_unprintable_name_cannot_countersign(carried, name):
         carried.countersign()
 
 
+@pytest.mark.variation
 def test_no_number_is_reserved_for_a_letter_with_an_unprintable_officer_name(carried, tmp_path, monkeypatch):
     """The signature may predate the check. Sealing would then fail and be retried forever."""
     rename_officer(carried, "試験 花子𠀀")

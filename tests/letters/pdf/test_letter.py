@@ -250,6 +250,7 @@ def test_self_made_certificate_is_identified_by_its_own_subject_from_layout_8(la
     assert expected in strip_whitespace(extract_pdf_pages(pdf)[-1])
 
 
+@pytest.mark.variation
 def test_record_and_schedule_are_embedded_unchanged():
     record, schedule = make_sample_letter(edition="public")
     root = PdfFileReader(io.BytesIO(render_letter_pdf(record, schedule))).root
@@ -281,6 +282,7 @@ def test_pdf_bytes_are_identical_across_processes():
     assert digests == {hashlib.sha256(render_sample(rehearsal=True)).hexdigest()}
 
 
+@pytest.mark.variation
 def test_changed_projection_changes_the_pdf_bytes():
     record, schedule = make_sample_letter()
     first = render_letter_pdf(record, schedule)

@@ -89,6 +89,7 @@ def build_mixed_letter():
     return scenario
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_contents_match_the_sealed_editions(installation):
     scenario = build_mixed_letter()
@@ -139,6 +140,7 @@ def test_status_shows_officers_and_other_staff_the_lines_that_are_not_zero(tmp_p
     assert read_summary(site, scenario.officers[0]) == read_summary(site, scenario.staff) == expected
 
 
+@pytest.mark.variation
 @pytest.mark.usefixtures("layout_8")
 def test_closing_keeps_title_matches_and_warns_of_each_disputed_entry(installation, tmp_path):
     scenario = make_scenario(3)  # One company stays silent, so that staff must close the round.

@@ -14,6 +14,8 @@ from portal.letters import service as letters
 from portal.letters.preflight.publication import find_publication_choice
 from tests.letters.preflight.test_service import mention
 
+pytestmark = pytest.mark.variation
+
 
 def choose(portal, choice):
     """Set the questionnaire's answer, and put its sentence in place of the one about publishing names."""

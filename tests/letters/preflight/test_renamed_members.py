@@ -12,6 +12,8 @@ from portal.signoffs.disclosure.notices import get_mention_notice, list_unconsen
 from portal.signoffs.rounds.queries import get_roll
 from tests.members.conftest import make_member
 
+pytestmark = pytest.mark.variation
+
 OLD, NEW = "Kroonstad Boeken", "Meridiaan Uitgevers"
 SIGNATORY, ABSENT = 0, 2
 

@@ -1,5 +1,7 @@
 """Review has one note for all mentions, and does not check a follow-up against the questionnaire."""
 
+import pytest
+
 from portal import db
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.readiness.checks import GENERAL_CHECKS
@@ -8,6 +10,8 @@ from portal.drafting.working_copy import parse_working_copy
 from portal.letters.preflight.service import check_draft
 from portal.members.models import Member
 from tests.letters.preflight.test_service import mention
+
+pytestmark = pytest.mark.variation
 
 
 def list_notes(portal):

@@ -165,6 +165,7 @@ def test_no_vote_opens_on_a_supplement_to_a_withdrawn_letter(portal, monkeypatch
         portal.open("1")
 
 
+@pytest.mark.variation
 def test_expired_seal_certificate_is_a_blocking_preflight_finding(portal):
     portal.carry()
     expired = replace(portal.scenario.staff, at=portal.installation.sealer.not_after + timedelta(days=1))

@@ -274,6 +274,7 @@ def coalitions(draw):
     return signatories, works, required
 
 
+@pytest.mark.variation
 @given(coalitions(), st.sampled_from(EditionKind))
 def test_hidden_members_and_works_leave_no_trace_in_an_edition(coalition, edition):
     signatories, works, required = coalition
@@ -327,6 +328,7 @@ def test_a_company_with_one_name_has_it_in_both_columns():
 plain = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="|\x00"), min_size=1, max_size=12)
 
 
+@pytest.mark.variation
 @given(
     st.lists(
         st.builds(

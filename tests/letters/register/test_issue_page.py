@@ -1,5 +1,7 @@
 """The actions on an issued letter's page work, even from a stale browser tab."""
 
+import pytest
+
 from portal.letters import service as letters
 from tests.application.small_app import client_of, submit
 from tests.letters.register import test_signers_after_issue
@@ -7,6 +9,7 @@ from tests.letters.register import test_signers_after_issue
 issued = test_signers_after_issue.issued  # the fixture
 
 
+@pytest.mark.variation
 def test_withdraw_letter_action_is_offered_to_staff_but_not_officers(issued):
     path = f"/issues/{issued.issue.id}"
     assert f"{path}/withdraw" in client_of(issued.app, issued.scenario.staff).get(path).text
@@ -22,6 +25,7 @@ def test_publishing_a_withdrawn_letter_shows_its_page_with_the_reason(issued):
     assert "The dispute was settled." in response.text
 
 
+@pytest.mark.variation
 def test_countersigning_again_does_not_promise_more_emails(issued):
     officer, path = client_of(issued.app, issued.scenario.officers[0]), f"/rounds/{issued.issue.round_id}"
     digests = {"revision": issued.scenario.round.revision_digest, "frame": issued.scenario.round.frame_digest}

@@ -72,6 +72,7 @@ def get_record(issued):
     return db.read(letters.get_full_record, issued.scenario.staff, issued.issue.id)
 
 
+@pytest.mark.variation
 def test_issued_letter_lists_and_emails_the_supporters_that_have_not_withdrawn(signed):
     issued, _ = signed
     record = get_record(issued)

@@ -15,6 +15,7 @@ print(len(kinds), [kind.__qualname__ for kind in kinds if kind not in core._SETU
 """
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("module", ["portal.letters.seal.signer", "portal.letters.verification.signature"])
 def test_importing_the_module_initializes_all_asn1_types(module):
     """Uses a subprocess, because earlier tests have already initialized the types."""

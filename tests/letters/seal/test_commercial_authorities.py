@@ -139,6 +139,7 @@ def test_credentials_in_the_url_are_sent_and_never_shown(tsa, read_settings, cap
     assert "s3cret" not in f"{caplog.text}{denied.value}{failed.value}{settings!r}"
 
 
+@pytest.mark.variation
 def test_credentials_are_sent_only_to_the_first_timestamp_authority(tsa, read_settings):
     with CommercialAuthority() as other:
         tsa.errors = [(307, {"Location": other.url})]
@@ -148,6 +149,7 @@ def test_credentials_are_sent_only_to_the_first_timestamp_authority(tsa, read_se
     assert "s3cret" not in repr(settings)
 
 
+@pytest.mark.variation
 def test_log_anchor_uses_the_timestamp_authority_credentials(tsa, read_settings):
     (anchor,) = open_installation(read_settings("", RENSHO_LOG_ANCHORS=tsa.url, **ACCOUNT)).attesters
     anchor.ask(None, type("Checkpoint", (), {"text": "checkpoint"}))
@@ -269,6 +271,7 @@ def test_failed_connection_test_suggests_the_next_step(tsa, read_settings, path,
         timestamps.check_authority(read_settings(tsa.url + path))
 
 
+@pytest.mark.variation
 def test_timestamp_token_too_large_for_the_seal_is_rejected(tsa, monkeypatch):
     monkeypatch.setattr(timestamps, "MAX_TOKEN_BYTES", 100)
     with pytest.raises(timestamps.TimestampError, match="too large"):

@@ -26,6 +26,7 @@ def make_installation(tmp_path, ends) -> Installation:
     return replace(open_test_installation(tmp_path / "installation"), sealer=load_sealer(p12, "open"))
 
 
+@pytest.mark.variation
 def test_expired_seal_certificate_blocks_reserving_and_sealing(scenario, tmp_path):
     installation = make_installation(tmp_path, AT - timedelta(days=1))
     scenario.open("2/3")
@@ -73,6 +74,7 @@ def test_seal_health_reports_upcoming_expiry_and_a_missing_key_file(tmp_path):
     assert "not found" in str(message)
 
 
+@pytest.mark.variation
 def test_missing_seal_file_is_reported_before_a_vote_opens(site, tmp_path):  # noqa: F811
     path = f"/drafts/{site.scenario.letter_id}/rounds/new"
     assert "Seal file" not in site.get(site.scenario.staff, path)

@@ -79,6 +79,7 @@ def test_sealed_letter_and_archival_copy_validate_offline(ca, page, timestamps, 
     assert validate_offline(copy.data, ca.root, timestamps.root).bottom_line
 
 
+@pytest.mark.variation
 def test_crl_outage_allows_sealing_without_revocation_data_but_not_archiving(ca, page, authority):
     ca.down = {".crl"}
     letter = seal(page, ca.load(), authority)
@@ -87,6 +88,7 @@ def test_crl_outage_allows_sealing_without_revocation_data_but_not_archiving(ca,
         create_archival_pdf(letter, authority=authority)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("down", [(), ("root.crl",), ("root.crt",)])
 def test_a_revoked_seal_is_detected_even_if_the_root_is_unavailable(ca, page, authority, down):
     letter = seal_pdf(page, ca.load(), reason="x", at=AT)
@@ -114,6 +116,7 @@ def test_archival_copy_can_be_renewed_after_the_seal_has_expired(ca, page, autho
     assert create_archival_pdf(first.data, authority=authority).revocation
 
 
+@pytest.mark.variation
 def test_registered_revocation_claim_is_dropped_if_the_file_lacks_seal_status(ca, page, authority):
     """Earlier versions recorded revocation data for copies that hold only the timestamp authority's."""
     ca.down = {".crl"}

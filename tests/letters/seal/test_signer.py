@@ -14,6 +14,7 @@ from tests.letters.seal_examples import AT, get_test_sealer, make_sealed_letter,
 from tests.ops.settings.fakes import PASSPHRASE, make_certificate_file
 
 
+@pytest.mark.variation
 def test_sealing_appends_one_update_and_leaves_the_letter_unchanged():
     data, projection, schedule, _ = make_sealed_letter()
     pdf = render_stub_pdf(projection, schedule)
@@ -50,6 +51,7 @@ def test_self_made_certificate_is_labelled_and_issued_by_its_own_root():
     assert root.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
 
 
+@pytest.mark.variation
 def test_seal_key_file_is_private_created_once_and_validated_on_load(tmp_path):
     path = make_self_made_ca(tmp_path / "keys", "架空協会" * 20, passphrase="open", at=AT)
     assert path.stat().st_mode & 0o777 == 0o600
@@ -80,6 +82,7 @@ def test_pdfsig_reports_one_valid_signature_over_the_whole_document(tmp_path):
     assert "Signature #2" not in result.stdout
 
 
+@pytest.mark.variation
 def test_cached_seal_key_signs_like_pyhanko_without_being_reloaded(monkeypatch):
     signer = get_test_sealer().signer
     assert signer.sign_raw(b"letter", "sha384") == SimpleSigner.sign_raw(signer, b"letter", "sha384")
@@ -88,6 +91,7 @@ def test_cached_seal_key_signs_like_pyhanko_without_being_reloaded(monkeypatch):
     assert signer.sign_raw(b"letter", "sha256") == expected
 
 
+@pytest.mark.variation
 def test_seal_of_an_earlier_release_is_still_self_made():
     data = make_certificate_file("SELF-MADE SEAL / NOT A QUALIFIED CERTIFICATE")
     assert load_sealer_from_bytes(data, PASSPHRASE).is_self_made

@@ -59,6 +59,7 @@ def test_first_available_authority_provides_the_timestamp(authorities):
     assert verdict.facts["signed_at"] == "2026-11-21T03:04:05+00:00"
 
 
+@pytest.mark.variation
 def test_timestamp_authorities_with_invalid_responses_are_skipped(authorities):
     urls = [UNREACHABLE_URL, *(authorities.url + item for item in INVALID), authorities.url + "tsa"]
     assert [item.url for item in iter_available_authorities(urls)] == [authorities.url + "tsa"]
@@ -83,6 +84,7 @@ def test_invalid_timestamp_token_is_rejected_when_sealing(authorities, name):
         )
 
 
+@pytest.mark.variation
 def test_timestamp_of_another_signature_fails_verification(authorities):
     """The token is outside the signed data, so it can be replaced by another of the same length."""
     projection, schedule = make_example_projection()

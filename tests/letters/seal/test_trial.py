@@ -18,6 +18,7 @@ from tests.letters.world import open_test_installation
 NOW = datetime.now(UTC)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("supplied", [0, 1, 2])
 def test_a_partial_chain_is_completed_and_can_be_stored(ca, supplied):
     certificates = (ca.issuing, ca.root)[:supplied]
@@ -35,6 +36,7 @@ def test_root_certificate_comes_from_system_trust_store_when_download_fails(ca, 
     assert check_sealer(ca.load(ca.issuing), NOW).issuers_der[-1] == to_der(ca.root)
 
 
+@pytest.mark.variation
 def test_a_chain_that_cannot_be_completed_is_rejected(ca):
     ca.down = {"root.crt"}
     with pytest.raises(SealKeyError, match=r"chain is incomplete.*root"):
@@ -48,6 +50,7 @@ def test_a_download_that_did_not_sign_the_certificate_is_ignored(ca):
         check_sealer(ca.load(), NOW)
 
 
+@pytest.mark.variation
 def test_private_issuer_urls_in_an_uploaded_certificate_are_not_fetched(ca):
     with pytest.raises(SealKeyError, match="chain is incomplete"):
         check_sealer(load_sealer_from_bytes(ca.build_p12(ca.issuing), ""), NOW)
@@ -55,6 +58,7 @@ def test_private_issuer_urls_in_an_uploaded_certificate_are_not_fetched(ca):
     assert ca.requests == []
 
 
+@pytest.mark.variation
 def test_duplicate_certificates_are_dropped_from_the_chain(ca):
     sealer = check_sealer(ca.load(ca.seal, ca.issuing, ca.issuing, ca.root), NOW)
     assert sealer.pem().count("BEGIN") == 3
@@ -76,6 +80,7 @@ def test_an_unusable_certificate_is_rejected(ca, options, message):
         check_sealer(ca.load(ca.issuing, ca.root, certificate=certificate, key=options.get("key")), NOW)
 
 
+@pytest.mark.variation
 def test_a_revoked_certificate_is_rejected(ca):
     ca.revoked = {ca.seal.serial_number}
     with pytest.raises(SealKeyError, match="revoked"):

@@ -37,6 +37,7 @@ def extract_main(page: str) -> str:
     return re.sub(r'<input [^>]*type="hidden"[^>]*>', "", page.partition("<main")[2].partition("</main")[0])
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("path", [f"/verify/{REFERENCE}", f"/verify?reference={REFERENCE}"])
 def test_lookup_of_an_unpublished_letter_shows_only_state_and_date(
     app: Flask, scenario: CorrespondenceFixture, path: str
@@ -60,6 +61,7 @@ def test_lookup_of_an_unpublished_letter_shows_only_state_and_date(
     assert [word for word in CONFIDENTIAL_TEXTS if word in page] == []
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("path", [f"/verify/{REFERENCE}", f"/verify?reference={REFERENCE}"])
 def test_lookup_of_a_published_letter_shows_addressee_and_subject(
     app: Flask, scenario: CorrespondenceFixture, path: str
@@ -83,6 +85,7 @@ def test_reference_is_found_however_it_is_typed(app: Flask, scenario: Correspond
         assert client.get(f"/verify/{typed}").status_code == 404
 
 
+@pytest.mark.variation
 def test_lookup_shows_the_withdrawal_reason_only_for_a_published_letter(
     app: Flask, scenario: CorrespondenceFixture
 ) -> None:
@@ -99,6 +102,7 @@ def test_lookup_shows_the_withdrawal_reason_only_for_a_published_letter(
     assert "Agreed." in app.test_client().get(f"/verify/{REFERENCE}").text
 
 
+@pytest.mark.variation
 def test_lookup_by_file_digest_reveals_an_unpublished_letter(
     app: Flask, scenario: CorrespondenceFixture
 ) -> None:
@@ -110,6 +114,7 @@ def test_lookup_by_file_digest_reveals_an_unpublished_letter(
     assert entry.projection["subject"] == {"en": "Your video model", "ja": "動画生成モデルについて"}
 
 
+@pytest.mark.variation
 def test_lookups_of_unknown_references_are_rate_limited(
     app: Flask, scenario: CorrespondenceFixture, monkeypatch
 ) -> None:

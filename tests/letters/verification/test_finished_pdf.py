@@ -105,6 +105,7 @@ def blank_first_page(data):
     return output.getvalue()
 
 
+@pytest.mark.variation
 def test_sealed_letter_starts_with_the_approved_file_and_is_genuine():
     projection, schedule = project()
     projection = projection | {"association": projection["association"] | {"stamp": describe_image(CHART)}}
@@ -186,6 +187,7 @@ def test_other_pages_are_not_rendered():
         render(*project(), OTHER)
 
 
+@pytest.mark.variation
 def test_other_pages_than_the_approved_ones_are_not_genuine():
     projection, schedule = project()
     renamed = projection | {"pdf": project(OTHER)[0]["pdf"]}
@@ -210,6 +212,7 @@ def bypass_cross_reference_table(unsealed):
     return sealed[:start] + blank + table + tail + b"startxref\n%d\n%%%%EOF\n" % (start + len(blank + table))
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "forge",
     [

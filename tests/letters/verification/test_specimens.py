@@ -157,6 +157,7 @@ def test_specimen_that_cannot_be_rendered_counts_as_changed():
     assert replace(LETTERS, render=lambda *_: 1 / 0).is_changed(LAYOUT)
 
 
+@pytest.mark.variation
 def test_another_zlib_changes_no_specimen(monkeypatch):
     compress = zlib.compress
     monkeypatch.setattr(zlib, "compress", lambda data, *_: compress(data, 1))
@@ -193,6 +194,7 @@ def test_specimens_use_every_font_and_import_only_pinned_packages():
     assert {re.sub(r"\[.*\]", "", line) for line in pinned} <= set(locked)
 
 
+@pytest.mark.variation
 def test_result_has_the_evidence_that_the_letter_does_not_print():
     edition, proof = issue_letter(LAYOUT)
     record = edition.projection

@@ -20,6 +20,8 @@ from tests.letters.seal_examples import (
 )
 from tests.support.tiers import SOAK
 
+pytestmark = pytest.mark.variation
+
 COUNT = 10_000 if SOAK else 1_000
 
 

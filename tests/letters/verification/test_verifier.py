@@ -60,6 +60,7 @@ def outcomes(verdict):
     return {step.name.value: step.outcome.value for step in verdict.steps}
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("edition", EditionKind)
 def test_genuine_letter_verifies_offline_and_reports_its_facts(edition):
     data, projection, _, proof = make_sealed_letter(edition)
@@ -184,6 +185,7 @@ def test_incremental_update_after_the_seal_fails_verification(change):
 # --- other signatures -----------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_letter_sealed_with_another_key_is_reported_as_altered():
     _, projection, schedule, _ = make_sealed_letter()
     forged = seal_pdf(
@@ -195,6 +197,7 @@ def test_letter_sealed_with_another_key_is_reported_as_altered():
     assert verdict.finding is VerificationStatus.altered
 
 
+@pytest.mark.variation
 def test_trusting_the_forgers_certificate_still_fails_the_record_and_log_steps():
     _, projection, schedule, _ = make_sealed_letter()
     forged = seal_pdf(
@@ -203,6 +206,7 @@ def test_trusting_the_forgers_certificate_still_fails_the_record_and_log_steps()
     assert verify(forged, certificate=get_test_sealer("forger").pem()).failed == (S.record, S.log)
 
 
+@pytest.mark.variation
 def test_letter_resealed_with_the_same_key_fails_the_log_step():
     _, projection, schedule, _ = make_sealed_letter()
     resealed = seal_pdf(
@@ -223,6 +227,7 @@ def add_approval_signature(data, sealer, field="Second"):
     return output.getvalue()
 
 
+@pytest.mark.variation
 def test_file_with_two_signatures_fails_verification():
     _, projection, schedule, _ = make_sealed_letter()
     once = add_approval_signature(render_stub_pdf(projection, schedule), get_test_sealer("forger"), "First")
@@ -263,6 +268,7 @@ def certify(pdf, *, permissions=MDPPerm.NO_CHANGES, before_signing=lambda _write
     return output.getvalue()
 
 
+@pytest.mark.variation
 def test_certification_allowing_forms_or_annotations_fails_the_docmdp_step():
     projection, schedule = make_example_projection()
     for permissions, failed in (
@@ -290,6 +296,7 @@ def change_page_mode(writer):
     writer.update_root()
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("change", [overlay, add_annotation, change_page_mode, replace_info])
 def test_content_changed_in_the_seals_own_update_fails_the_record_step(change):
     """The change is signed with the right key, permitted and logged. Only the page comparison detects it."""
@@ -327,6 +334,7 @@ def seal_and_verify(projection, schedule, pdf):
     return verify(data, make_log_proof(make_log_entry(data, projection, schedule)))
 
 
+@pytest.mark.variation
 def test_pages_that_differ_from_the_embedded_record_fail_the_record_step():
     """Someone with the key prints names that differ from the embedded, logged record."""
     printed, embedded = (
@@ -339,6 +347,7 @@ def test_pages_that_differ_from_the_embedded_record_fail_the_record_step():
     assert "pages do not match" in str(verdict.step(S.record).sentence)
 
 
+@pytest.mark.variation
 def test_embedded_record_that_was_not_logged_fails_the_log_step():
     logged, other = make_example_projection(), make_example_projection(date="2026-11-22")
     data = seal_pdf(render_stub_pdf(*other), get_test_sealer(), reason="Issued", at=AT)
@@ -347,6 +356,7 @@ def test_embedded_record_that_was_not_logged_fails_the_log_step():
     assert "does not match the embedded record" in str(verdict.step(S.log).sentence)
 
 
+@pytest.mark.variation
 def test_content_changed_before_sealing_fails_the_record_step():
     """The signature covers the change, but the pages no longer match the record."""
     projection, schedule = make_example_projection()
@@ -355,6 +365,7 @@ def test_content_changed_before_sealing_fails_the_record_step():
         assert seal_and_verify(projection, schedule, changed).failed == (S.record,)
 
 
+@pytest.mark.variation
 def test_page_comparison_ignores_differences_in_zlib_compression(monkeypatch):
     projection, schedule = make_example_projection()
     compress = zlib.compress
@@ -370,6 +381,7 @@ def test_page_comparison_ignores_differences_in_zlib_compression(monkeypatch):
     assert seal_and_verify(projection, schedule, pdf).failed == (S.record,)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("change", "message"),
     [
@@ -403,6 +415,7 @@ def test_rendering_error_is_reported_in_the_record_step():
 # --- the log --------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_log_entry_that_does_not_match_the_letter_fails_the_log_step():
     data, projection, schedule, _ = make_sealed_letter()
     valid = json.loads(make_log_entry(data, projection, schedule))["payload"]
@@ -544,6 +557,7 @@ def test_validly_sealed_but_unregistered_letter_is_reported_as_altered():
     assert verdict.finding is VerificationStatus.altered
 
 
+@pytest.mark.variation
 def test_verdict_identifies_a_rehearsal_letter():
     projection, schedule = make_example_projection(rehearsal=True)
     verdict = seal_and_verify(projection, schedule, render_stub_pdf(projection, schedule))
@@ -590,6 +604,7 @@ def test_sandbox_environment_has_no_portal_secrets(tmp_path, monkeypatch):
     assert "hush" not in envs[-1].values()
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("15.2.2", "16.5.3")
 def test_sandbox_out_of_memory_or_time_is_reported_as_not_checked(tmp_path):
     data, _, _, proof = make_sealed_letter()
@@ -636,6 +651,7 @@ def test_verdict_round_trips_through_json():
     assert [step.sentence.render("ja") for step in restored.steps]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("edition", EditionKind)
 def test_letter_with_footnotes_and_a_coalition_sentence_verifies(edition):
     blocks = [{"id": "p1", "kind": "paragraph", "text": "We *insist*.^[See Annex A.]"}]

@@ -38,6 +38,7 @@ each_width = pytest.mark.parametrize("width", [PHONE_WIDTH, DESKTOP_WIDTH, 640.0
 # --- text -------------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 @given(LABELS, st.floats(40, 400), st.integers(1, 4))
 def test_wrapped_label_respects_width_and_line_limit(text, width, max_lines):
     lines = wrap_label(text, width, max_lines)
@@ -98,6 +99,7 @@ METERS = st.builds(
 )
 
 
+@pytest.mark.variation
 @given(st.lists(METERS, max_size=12), WIDTHS)
 def test_any_quorum_meters_draw_valid_chart(meters, width):
     chart = assert_valid_chart(draw_meters(meters, said=CHART_LABELS, **LEGEND, width=width))
@@ -129,6 +131,7 @@ def test_stacked_bar_is_proportional_labelled_and_hatched(width):
 STACKS = st.builds(StackedBar, LABELS, st.tuples(*[st.integers(0, 500)] * 4))
 
 
+@pytest.mark.variation
 @given(st.lists(STACKS, max_size=20), WIDTHS)
 def test_any_stacked_bars_draw_valid_chart(bars, width):
     assert_valid_chart(draw_stacked_bars(bars, said=CHART_LABELS, names=NAMES, width=width))
@@ -147,6 +150,7 @@ def test_bar_charts_without_data_are_valid_and_empty():
 # --- years ------------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 @given(st.lists(st.integers(1400, 2100), min_size=1))
 def test_year_bins_are_few_equal_and_cover_each_year_once(years):
     bins = get_year_bins(years)
@@ -172,6 +176,7 @@ COUNTS = st.dictionaries(
 )
 
 
+@pytest.mark.variation
 @given(COUNTS)
 def test_binning_by_year_preserves_totals(counts):
     bins, rows = bin_by_year(counts)
@@ -182,6 +187,7 @@ def test_binning_by_year_preserves_totals(counts):
         assert undated == by_year.get(None, 0)
 
 
+@pytest.mark.variation
 @given(COUNTS, WIDTHS)
 @example({"": {None: 1, 1400: 10, 1850: 1}}, 280.0)  # a number wider than the narrow first column
 def test_any_year_counts_draw_valid_histogram(counts, width):

@@ -93,6 +93,7 @@ def test_quorum_line_is_omitted_without_required_count():
 APPROVALS = st.lists(st.tuples(st.integers(-5, 30), st.integers(0, 500)), max_size=60)
 
 
+@pytest.mark.variation
 @given(
     APPROVALS,
     st.integers(0, 500),
@@ -113,6 +114,7 @@ def test_any_approval_history_draws_valid_chart(approvals, roll, until, width, c
     )
 
 
+@pytest.mark.variation
 def test_approval_chart_handles_one_hour_and_ten_year_votes():
     for duration in (timedelta(hours=1), timedelta(days=3_650)):
         chart = assert_valid_chart(
@@ -166,6 +168,7 @@ def test_stage_chart_marks_past_current_and_future_without_colour(width):
     assert {"Nov 1, 2026", "Nov 8, 2026"} <= set(get_label_texts(chart))
 
 
+@pytest.mark.variation
 @given(
     st.lists(
         st.builds(StageMarker, st.text("abc 水面下の", max_size=60), st.sampled_from(["", "2026年11月24日"])),
@@ -177,6 +180,7 @@ def test_any_stages_draw_valid_chart(stages, width):
     assert_valid_chart(draw_stages(stages, said=CHART_LABELS, width=width))
 
 
+@pytest.mark.variation
 @given(
     st.lists(st.tuples(st.integers(0, 1_000), st.text("abc 版を公開しました", max_size=120)), max_size=30),
     st.sampled_from([PHONE_WIDTH, DESKTOP_WIDTH]),

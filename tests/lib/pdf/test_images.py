@@ -49,6 +49,7 @@ def test_embedded_png_is_extracted_pixel_for_pixel(tmp_path: Path, mode: str) ->
     assert check.returncode == 0
 
 
+@pytest.mark.variation
 def test_png_data_is_embedded_without_recompression() -> None:
     data = png(200, 100)
     assert read_png(data).lines in render_pdf(data)

@@ -60,6 +60,7 @@ BLOCKS = st.lists(
 )
 
 
+@pytest.mark.variation
 @given(BLOCKS)
 def test_every_slice_is_placed_once_in_order_within_frame(blocks):
     pages = paginate_blocks(blocks, FRAME)
@@ -77,6 +78,7 @@ def test_every_slice_is_placed_once_in_order_within_frame(blocks):
             assert item.top - (item.end - item.start) * item.block.height >= FRAME.bottom - 0.1
 
 
+@pytest.mark.variation
 @given(BLOCKS)
 def test_pagination_leaves_no_widows_or_orphans(blocks):
     for page in paginate_blocks(blocks, FRAME):

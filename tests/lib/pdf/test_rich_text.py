@@ -36,6 +36,7 @@ def render_pdf(blocks):
     return canvas.finish()
 
 
+@pytest.mark.variation
 @given(JAPANESE, st.lists(st.integers(0, 150), max_size=5), st.booleans())
 def test_style_changes_do_not_affect_line_breaks(text, cuts, justify):
     offsets = [0, *sorted(min(cut, len(text)) for cut in cuts), len(text)]
@@ -54,6 +55,7 @@ def test_style_changes_do_not_affect_line_breaks(text, cuts, justify):
     assert [line[1:] for line in mixed._lines] == [line[1:] for line in plain._lines]
 
 
+@pytest.mark.variation
 @given(st.integers(1, 60))
 def test_footnote_mark_and_closing_bracket_never_start_a_line(before):
     block = styled(

@@ -70,6 +70,7 @@ def test_group_heading_never_ends_page_and_repeats_on_next():
                 assert block.again(item.start) > block.again(0)
 
 
+@pytest.mark.variation
 def test_rows_and_repeated_headers_stay_within_frame():
     for group_size in (5, 40, 130):
         block = table(make_grouped_rows(4, group_size))
@@ -104,6 +105,7 @@ def test_empty_table_takes_no_space():
     assert table([]).measure(450) == []
 
 
+@pytest.mark.variation
 def test_table_rendering_work_is_linear_in_rows():
     def measure(count):
         rows = [[str(n), f"題名その{n} Title no. {n}", "Fictional Works, Inc."] for n in range(count)]

@@ -58,6 +58,7 @@ def test_cleaning_keeps_no_second_copy_of_a_scan_in_memory():
     assert sum(b"JFIF" in data for data in streams) == 1
 
 
+@pytest.mark.variation
 def test_covered_and_cropped_text_is_reported_but_an_ocr_layer_is_not():
     pdf = build_pdf("Redacted scan", *["Our cost\nStill visible"] * 4)
     scan, black, white, cropped, _ordinary = pdf.pages
@@ -72,6 +73,7 @@ def test_covered_and_cropped_text_is_reported_but_an_ocr_layer_is_not():
     assert hidden == {1: "Redacted scan", 2: "Our cost", 3: "Our cost", 4: "Our cost"}
 
 
+@pytest.mark.variation
 def test_hidden_data_is_removed_without_changing_the_pages():
     pdf = build_pdf("Dear Sir", "")
     page, private = pdf.pages[0].obj, pdf.make_stream(b"SECRET metadata")
@@ -96,6 +98,7 @@ def test_hidden_data_is_removed_without_changing_the_pages():
     assert (cleaned.texts, cleaned.changed_pages, cleaned.had_signature) == ((("Dear Sir",),), (), False)
 
 
+@pytest.mark.variation
 def test_only_ordinary_links_and_bookmarks_keep_their_targets():
     pdf = build_pdf("One", "Two")
     pdf.Root.Names = Dictionary(Dests=Dictionary(Names=["end", [pdf.pages[1].obj, Name.Fit]]))
@@ -120,6 +123,7 @@ def test_only_ordinary_links_and_bookmarks_keep_their_targets():
     assert b"SECRET" not in data
 
 
+@pytest.mark.variation
 def test_descriptions_are_extracted_unless_a_page_prints_them():
     pdf = build_pdf("Fees: see guild.example")
     for url in ("https://guild.example/", "https://news.example/Aoba%20Books"):
@@ -134,6 +138,7 @@ def test_descriptions_are_extracted_unless_a_page_prints_them():
     assert b"SECRET" not in cleaned.data
 
 
+@pytest.mark.variation
 def test_uncovered_word_and_unapplied_redaction_are_reported():
     pdf = build_pdf("Same", "it", "Marked")
     annotate(pdf, 1, Name.Square, (70, 765, 80, 782), AP=Dictionary(N=make_form(pdf, "1 g 0 0 200 20 re f")))
@@ -142,6 +147,7 @@ def test_uncovered_word_and_unapplied_redaction_are_reported():
     assert clean_pdf(save_pdf(pdf)).changed_pages == (2, 3)
 
 
+@pytest.mark.variation
 def test_drawings_that_print_are_flattened_and_comments_are_removed():
     pdf = build_pdf("", "", "", "Our cost", "", "")
 
@@ -185,6 +191,7 @@ def test_appended_pages_are_tagged_after_tags_without_a_parent_tree(is_tagged):
         assert min(pikepdf.NumberTree(result.Root.StructTreeRoot.ParentTree)) > 7
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("need_appearances", [True, False])
 def test_fields_and_signatures_are_flattened(need_appearances):
     pdf = build_pdf("", "", "", "")
@@ -207,6 +214,7 @@ def test_fields_and_signatures_are_flattened(need_appearances):
     assert b"/NotoSansJP" in cleaned.data  # The bundled font, even if the system has a Japanese one.
 
 
+@pytest.mark.variation
 def test_layers_are_resolved_to_the_default_view():
     pdf = build_pdf("")
     on, off = (pdf.make_indirect(Dictionary(Type=Name.OCG, Name="SECRET layer")) for _ in range(2))
@@ -228,6 +236,7 @@ def test_layers_are_resolved_to_the_default_view():
     assert not [trace for trace in (b"SECRET", b"/OC", b"77 77") if trace in decompress(cleaned.data)]
 
 
+@pytest.mark.variation
 def test_text_is_read_in_paragraphs_even_if_cropped_or_damaged():
     english = "Dear Sir,\n\nWe write for Aoba Pub-\nlishing and for Kitano\nBooks.\nYours faithfully"
     pdf = build_pdf(english, english, "株式会社青\n葉出版です。", "Cropped", "abcd", "")
@@ -251,6 +260,7 @@ def test_text_is_read_in_paragraphs_even_if_cropped_or_damaged():
     )
 
 
+@pytest.mark.variation
 def test_images_are_bounded_and_show_japanese_without_an_embedded_font():
     pdf = build_pdf("", "青", "", "", "")
     field = annotate(pdf, 2, Name.Widget, FT=Name.Tx, T="a", V="葉", DA="/Helv 11 Tf")
@@ -271,6 +281,7 @@ def with_catalog_entry(key, value):
     return save_pdf(pdf)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("build", "message"),
     [
@@ -287,6 +298,7 @@ def test_unusable_file_is_rejected(build, message):
         clean_pdf(build())
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("limit", "message"),
     [("_MAX_CHARACTERS", "too much text"), ("_CPU_SECONDS", "too complex"), ("_TIMEOUT", "too complex")],

@@ -42,6 +42,7 @@ def trim_rows(rows):
     return [row[:width] for row in nonempty]
 
 
+@pytest.mark.variation
 @given(TABLE.filter(trim_rows))
 def test_csv_cells_round_trip(rows):
     out = io.StringIO(newline="")
@@ -62,11 +63,13 @@ def test_xlsx_and_ods_cells_round_trip(rows):
         assert list(table.grid.lines) == [n for n, row in enumerate(rows, start=1) if any(row)]
 
 
+@pytest.mark.variation
 @given(st.text(st.characters(blacklist_categories=["C"]), max_size=80))
 def test_utf8_text_is_detected_and_decoded_unchanged(text):
     assert detect_and_decode(text.encode()) == (text, "utf-8")
 
 
+@pytest.mark.variation
 def test_merged_cell_is_filled_across_row_block_boundary():
     body = xlsx_rows(*[[f"t{n}", ""] for n in range(ROWS_PER_BLOCK + 20)]).replace(
         f'<c r="B{ROWS_PER_BLOCK - 9}" t="inlineStr"><is><t></t></is></c>',
@@ -82,6 +85,7 @@ def test_merged_cell_is_filled_across_row_block_boundary():
     ] == list(range(ROWS_PER_BLOCK - 9, ROWS_PER_BLOCK + 11))
 
 
+@pytest.mark.variation
 def test_escaped_nul_in_cell_cannot_shift_other_cells():
     body = '<row r="1"><c r="A1" t="str"><v>a_x0000_b</v></c></row><row r="2"><c r="A2" t="str"><v>c</v></c></row>'
     assert cells(open_table(build_raw_xlsx(body), max_rows=9)) == [["a\ufffdb"], ["c"]]
@@ -94,12 +98,14 @@ def test_first_sheet_wide_enough_for_a_table_is_chosen(widths, chosen):
     assert choose_sheet([(str(n), width) for n, width in enumerate(widths)], "") == chosen
 
 
+@pytest.mark.variation
 def test_only_visible_nonempty_sheets_are_listed_in_order():
     data = build_xlsx([["a"]], [["Title", "Year"], ["A", 1]], [], [["x", "y", "z"]], hidden=(3,))
     table = open_table(data, max_rows=9)
     assert (table.how.sheet, table.sheets) == ("Sheet2", ("Sheet1", "Sheet2"))
 
 
+@pytest.mark.variation
 @given(st.lists(st.tuples(st.integers(1, 99_999), st.integers(1, 256)), min_size=1, max_size=20))
 def test_quick_and_thorough_scans_find_same_sheet_extent(places):
     text = b"".join(

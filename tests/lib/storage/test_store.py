@@ -42,6 +42,7 @@ def object_name(digest: str) -> str:
     return f"{digest[7:9]}/{digest[9:]}"
 
 
+@pytest.mark.variation
 def test_stored_file_is_retrieved_by_digest_and_stored_once(store: FileStore):
     data = os.urandom(6 << 20)  # more than one part of an upload
     assert store.put(data) == store.put(data) == digest_bytes(data)

@@ -16,6 +16,7 @@ def read_notices(data):
     return [notice.code for notice in read_table(data, WORKS_SCHEMA).layout.notices]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("hidden", "expected"), [("C:C", ["hidden-columns"]), ("D:D", [])])
 def test_hidden_xlsx_column_gets_notice_only_if_imported(hidden, expected):
     out = io.BytesIO()

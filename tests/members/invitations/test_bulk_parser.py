@@ -85,12 +85,14 @@ def test_staff_roles_are_not_recognized_in_invitation_list():
         assert read_roles(word) == (None, (word,))
 
 
+@pytest.mark.variation
 def test_oversized_invitation_list_and_corrupt_workbook_are_rejected():
     assert read_invitation_lines("a,a@b.example\n" * (MAX_LINES + 1))[0] == ()
     with pytest.raises(ReadError):
         convert_file_to_text(b"PK\x03\x04 no workbook")
 
 
+@pytest.mark.variation
 @given(st.text(max_size=200))
 def test_arbitrary_text_gives_rows_with_an_email_address_or_a_problem(text):
     rows, _ = read_invitation_lines(text)

@@ -112,6 +112,7 @@ def test_contact_joins_on_one_page_and_staff_accept_the_name(app, staff, member,
     assert "Accept name" not in staff.get("/members")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("stored", "expected"), [("", "ja"), ("en", "en")])
 def test_invitation_is_in_the_stored_language_or_that_of_the_name(member, stored, expected):
     edit(member, names={"en": "Mizuki"}, country="US", contact_name="佐藤 花子", contact_language=stored)
@@ -119,6 +120,7 @@ def test_invitation_is_in_the_stored_language_or_that_of_the_name(member, stored
     assert db.fetch(lambda session: session.scalar(sa.select(Invitation.language))) == expected
 
 
+@pytest.mark.variation
 def test_joining_stores_the_language(member, token):
     db.run(join_as_contact, replace(anonymous(), language="ja"), token=token, name="Aya", title="")
     assert reload(member).contact_language == "ja"
@@ -132,12 +134,14 @@ def test_only_the_name_shown_can_be_decided(member, token):
     assert (reload(member).names, get_status(member).proposed_names) == (member.names, {})
 
 
+@pytest.mark.variation
 def test_editing_the_name_settles_the_proposal(member, token):
     join(token, company_names=NEW_NAME)
     edit(member, names={"en": "Mizuki Music Inc."})
     assert not get_status(member).proposed_names
 
 
+@pytest.mark.variation
 def test_password_account_and_sso_cannot_accept_invitation_without_roles(token):
     with pytest.raises(Conflict):
         accept(token)
@@ -175,6 +179,7 @@ def test_referred_colleague_becomes_the_contact_without_roles(member, token):
     )
 
 
+@pytest.mark.variation
 def test_company_admin_cannot_manage_the_contact(member, token):
     manager = make_actor(Role.manager, member_id=member.id, at=AT)
     with pytest.raises(Forbidden):
@@ -209,12 +214,14 @@ def become_strict(_member):
     set_assurance("strict")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("change", [change_address, merge, erase, become_strict])
 def test_outdated_invitation_is_revoked(member, token, change):
     change(member)
     assert read_invitation(token).state == "revoked"
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_joining_outlasts_the_invitation_but_not_the_address(member, token):
     edit(member, contact_email=EMAIL.upper())
@@ -266,6 +273,7 @@ def test_strict_invites_the_contacts_shown_as_signers(app, staff, member, inbox)
     assert (sent.roles, sent.authority) == ({Role.signatory}, "CEO")
 
 
+@pytest.mark.variation
 def test_members_hides_unused_columns_and_row_actions_return_to_it(staff, member, token):
     page = staff.get("/members")
     assert not [
@@ -326,6 +334,7 @@ def test_an_invitation_has_the_same_state_on_every_page(staff, member, token):
             assert "—" not in read_texts(page, "//dd | //td")
 
 
+@pytest.mark.variation
 def test_members_takes_as_many_statements_for_2000_companies_as_for_36(staff, member):
     db.run(invite_contacts, system_actor(datetime.now(UTC)))
     company, invitation = db.fetch(

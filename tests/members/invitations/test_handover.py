@@ -42,6 +42,7 @@ def accept(name="次 の人"):
     return db.read(lambda s, _a: members.load_seat(s, accepted.seat_id), system_actor(AT))
 
 
+@pytest.mark.variation
 def test_accepted_handover_transfers_roles_and_ends_old_seat(world):
     db.run(
         members.grant_roles,
@@ -69,6 +70,7 @@ def test_accepted_handover_transfers_roles_and_ends_old_seat(world):
     assert db.read(lambda s, _a: identity.load_session(s, grant.token, AT), system_actor(AT)) is None
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("actor_name", ["manager", "staff"])
 def test_handover_does_not_transfer_signing_authority(world, actor_name):
     """This also applies to staff, whose invitations normally verify a signatory."""
@@ -80,6 +82,7 @@ def test_handover_does_not_transfer_signing_authority(world, actor_name):
     assert Role.signatory in make_verified_claim(new_seat, world.manager, world.staff).seat.roles
 
 
+@pytest.mark.variation
 def test_last_manager_can_hand_over_own_seat(world):
     hand_over(world.manager, world.boss_seat)
     assert accept().roles == {Role.manager}
@@ -105,6 +108,7 @@ def test_last_manager_cannot_leave_but_staff_can_end_the_seat(world):
     db.run(members.end_seat, staff, seat_id=remaining[0].id)
 
 
+@pytest.mark.variation
 def test_managers_removing_each_other_concurrently_leaves_one(world):
     from tests.support.scenarios.races import run_concurrently
 
@@ -122,6 +126,7 @@ def test_managers_removing_each_other_concurrently_leaves_one(world):
     )
 
 
+@pytest.mark.variation
 def test_handover_rejects_invalid_address_wrong_actor_and_ended_seat(world):
     with pytest.raises(ValidationError):
         hand_over(world.manager, world.seat, "CLERK@mizuki.example")

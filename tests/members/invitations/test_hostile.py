@@ -28,7 +28,7 @@ from tests.members.views.test_registry import staff as staff_client
 from tests.support.scenarios.invitations import accept, anonymous, invite, mizuki, read_invitation, staff
 
 __all__ = ["app", "mizuki", "staff_client"]
-pytestmark = pytest.mark.hostile("invitation")
+pytestmark = [pytest.mark.variation, pytest.mark.hostile("invitation")]
 FREE_GUESSES = LIMITS["link"][0].free
 
 

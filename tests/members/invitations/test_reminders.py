@@ -37,6 +37,7 @@ def remind_at(at):
     return sent
 
 
+@pytest.mark.variation
 def test_invitation_gets_three_reminders_each_with_new_link(mizuki, inbox):
     invitation = invite(mizuki)
     deliver_due(AT)
@@ -71,6 +72,7 @@ def _is_valid(token):
     return True
 
 
+@pytest.mark.variation
 def test_invitation_reminders_stop_when_answered_revoked_or_turned_off(mizuki, inbox):
     for stop in ("accept", "decline", "revoke", "switch"):
         address = f"{stop}@mizuki.example"
@@ -190,6 +192,7 @@ def test_referral_and_declined_invitation_tasks_can_be_dismissed(mizuki, inbox):
     assert db.read(members.list_invitations_needing_action, act) == ()
 
 
+@pytest.mark.variation
 def test_referral_tasks_are_hidden_from_other_members_and_auditors(mizuki, inbox):
     other = make_member("b", "B", "", "")
     manager, other_manager = (make_actor(Role.manager, member_id=m.id, at=AT) for m in (mizuki, other))
@@ -217,6 +220,7 @@ def test_referral_tasks_are_hidden_from_other_members_and_auditors(mizuki, inbox
         )
 
 
+@pytest.mark.variation
 def test_staff_invitation_tasks_are_shown_only_to_administrators(mizuki, inbox):
     db.run(
         members.invite_person,

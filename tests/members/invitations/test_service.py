@@ -30,6 +30,7 @@ from tests.support.scenarios.invitations import (
 __all__ = ["mizuki"]  # fixtures
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_accepting_invitation_creates_seat_and_session(mizuki, inbox):
     invitation = invite(mizuki, staff(), title={"ja": "法務部長", "en": ""})
@@ -49,6 +50,7 @@ def test_accepting_invitation_creates_seat_and_session(mizuki, inbox):
     assert read_invitation(token).state == "accepted"
 
 
+@pytest.mark.variation
 def test_invitation_token_is_not_stored_in_plain_text(mizuki, inbox):
     invite(mizuki)
     rows = db.read(lambda s, a: [*s.scalars(select(Invitation)), *s.scalars(select(Message))], anonymous())
@@ -58,6 +60,7 @@ def test_invitation_token_is_not_stored_in_plain_text(mizuki, inbox):
         assert token.encode() not in (getattr(row, "secret", None) or b"")
 
 
+@pytest.mark.variation
 def test_reading_invitation_does_not_change_it(mizuki, inbox):
     invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
@@ -66,6 +69,7 @@ def test_reading_invitation_does_not_change_it(mizuki, inbox):
         assert read_invitation(token) == before
 
 
+@pytest.mark.variation
 def test_invitation_cannot_be_accepted_twice(mizuki, inbox):
     invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
@@ -126,6 +130,7 @@ def test_resending_invitation_replaces_link_and_extends_expiry(mizuki, inbox):
         db.run(members.resend_invitation, make_actor(*STAFF_ROLES, at=later), invitation_id=invitation.id)
 
 
+@pytest.mark.variation
 def test_queued_email_with_replaced_or_revoked_link_is_not_sent(mizuki, inbox):
     first_invitation, second_invitation = invite(mizuki), invite(mizuki, email="b@mizuki.example")
     db.run(members.resend_invitation, make_actor(*STAFF_ROLES, at=AT), invitation_id=first_invitation.id)
@@ -140,6 +145,7 @@ def test_queued_email_with_replaced_or_revoked_link_is_not_sent(mizuki, inbox):
     accept(token)
 
 
+@pytest.mark.variation
 def test_revoked_or_declined_invitation_cannot_be_accepted(mizuki, inbox):
     first_invitation, second_invitation = invite(mizuki), invite(mizuki, email="b@mizuki.example")
     first, second = read_invitation_tokens(inbox)
@@ -157,6 +163,7 @@ def test_revoked_or_declined_invitation_cannot_be_accepted(mizuki, inbox):
         )
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("token", ["", "x", "a" * 43, "%00", "' OR 1=1 --", "🦊"])
 def test_unknown_invitation_token_raises_not_found(mizuki, inbox, token):
     invite(mizuki)
@@ -165,6 +172,7 @@ def test_unknown_invitation_token_raises_not_found(mizuki, inbox, token):
             use_token(token)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("values", "field"),
     [
@@ -198,6 +206,7 @@ def test_invitation_for_existing_account_requires_owner_to_sign_in(mizuki, inbox
     assert identity.sign_in(anonymous(), email=owner.email, password="seven crows above the harbour")
 
 
+@pytest.mark.variation
 def test_signed_in_user_cannot_create_account_from_anothers_invitation(mizuki, inbox):
     other = make_person("ken@x.example")
     invite(mizuki)
@@ -212,6 +221,7 @@ def test_signed_in_user_cannot_create_account_from_anothers_invitation(mizuki, i
         )
 
 
+@pytest.mark.variation
 def test_signatory_invited_by_manager_is_unverified(mizuki, inbox):
     manager = make_person("boss@mizuki.example")
     give_seat(manager, mizuki, Role.manager)
@@ -229,6 +239,7 @@ def test_manager_cannot_invite_own_email_address(mizuki, inbox):
         invite(mizuki, act, email="BOSS@mizuki.example")
 
 
+@pytest.mark.variation
 def test_invitation_permissions_are_limited_by_role_and_member(mizuki, inbox):
     other = make_member("b", "B", "", "")
     manager = make_actor(Role.manager, member_id=mizuki.id, at=AT)
@@ -278,6 +289,7 @@ def test_already_invited_or_seated_address_cannot_be_invited_again(mizuki, inbox
         invite(mizuki)
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_invitation_list_shows_email_delivery_state(mizuki, inbox):
     invite(mizuki)

@@ -66,6 +66,7 @@ def test_second_person_and_missing_company_are_reported():
     assert [problem.where for problem in parsed.problems] == ["line 4, column Studio"]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("text", "expected"),
     [

@@ -65,6 +65,7 @@ def test_member_import_reports_line_of_conflicting_or_invalid_row(database, rows
     assert plan(text).report.failed == 1
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "cells", ["a,Aoba,#N/A,Atlantis,12", "a,Aoba,-,不明,N/A", "a 1,Aoba,film,US,", "b,Biwa,music,JP,8E+12"]
 )
@@ -74,6 +75,7 @@ def test_member_import_keeps_stored_value_for_unusable_cell(database, cells):
     assert (preview.problems, [line.outcome for line in preview.lines]) == ((), ["same"])
 
 
+@pytest.mark.variation
 def test_member_import_treats_kana_reading_as_optional_and_never_erases_it(database):
     roster = "コード,社名,フリガナ,業種\nk,楓出版,{},{}\n"
     assert [notice.code for notice in plan(roster.format("", "")).report.notices] == ["missing-readings"]

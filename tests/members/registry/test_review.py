@@ -102,6 +102,7 @@ def test_company_added_to_a_numbered_sheet_takes_nobodys_place(heading):
     assert after == before | {"Alder Ltd": after["Alder Ltd"]}
 
 
+@pytest.mark.variation
 def test_program_cannot_give_a_member_the_name_of_another():
     load("Code,Company\n1,Birch Ltd\n2,Cedar Ltd")
     data = b"Code,Company\n2,Birch Limited"
@@ -114,6 +115,7 @@ def test_program_cannot_give_a_member_the_name_of_another():
         )
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("row", ["o,Wren Books Ltd,", ",Otter Films GmbH,", f",Wren Books Ltd,{IDA}"])
 def test_another_name_or_legal_form_is_a_question(row):
     load(f"Code,Company,Email\no,Otter Films Ltd,{IDA}")
@@ -129,6 +131,7 @@ def test_another_name_or_legal_form_is_a_question(row):
     assert list(list_members()) == [row.split(",")[1]]
 
 
+@pytest.mark.variation
 def test_spellings_and_new_codes_make_no_second_member():
     load(f"{OTTER}Otter Films Ltd.,Bo Li,{BO}\nOTTER FILMS LIMITED,,")
     load("Member ID,Company\nM7,Otter Films Limited")
@@ -143,6 +146,7 @@ def test_former_name_finds_the_member_unless_it_is_a_current_name():
     assert preview(OTTER).companies[0].member.id == other.id
 
 
+@pytest.mark.variation
 def test_faulty_and_repeated_rows_do_not_stop_the_others():
     text = f"{OTTER},Kit Vale,kit@post.example\nOtter Films Ltd,Ida Voss,{IDA}"
     assert [problem.where for problem in preview(text).problems] == ["line 3, column Company"]
@@ -184,6 +188,7 @@ def test_line_of_recipients_asks_for_companies():
     assert "starts with their company" in problem.sentence.render("en")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("decisions", "expected"),
     [
@@ -288,6 +293,7 @@ def test_contact_is_the_person_whose_address_is_given():
     assert [member.contact_name for member in db.read(members.list_members, STAFF)] == ["鈴木 花子"]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("heading", ["Membership No", "Member #", "Membership #", "MembershipID", "Mem. Ref"])
 def test_membership_number_finds_a_company_with_a_new_name_and_address(heading):
     load(f"{heading},{HEAD}\n102,Otter Films Ltd,Ida Voss,{IDA}\n")
@@ -318,6 +324,7 @@ def appoint_al(*, copy_contact=False, email=AL):
     return member_id
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("options", [{}, {"copy_contact": True}, {"email": IDA}])
 def test_unchanged_sheet_or_export_keeps_the_appointee(options):
     member_id = appoint_al(**options)
@@ -428,6 +435,7 @@ def write_sheet(rows):
     return "\n".join(lines).encode()
 
 
+@pytest.mark.variation
 @settings(max_examples=600 if SOAK else 30, deadline=None, suppress_health_check=list(HealthCheck))
 @given(sheets=st.tuples(SHEET_ROWS, SHEET_ROWS), copy_all=st.booleans(), appoints=st.booleans())
 def test_result_equals_the_preview_whatever_lapses_or_is_blanked(database, sheets, copy_all, appoints):
@@ -457,6 +465,7 @@ def test_result_equals_the_preview_whatever_lapses_or_is_blanked(database, sheet
                 appoint_signer(session, STAFF, member_id, colleagues[0])
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("address", "status"), [(IDA, "Active"), ("", "Active"), (IDA, "")])
 def test_current_colleague_replaces_an_inactive_signer(address, status):
     load(OTTER)

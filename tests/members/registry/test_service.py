@@ -88,6 +88,7 @@ CSV = (
 )
 
 
+@pytest.mark.variation
 def test_repeated_member_import_adds_only_new_rows(database):
     assert len(db.run(members.import_members, STAFF, data=CSV.encode())) == 2
     assert db.run(members.import_members, STAFF, data=CSV.encode()) == ()

@@ -90,6 +90,7 @@ def reload_claim(act, view):
 # --- normal flow ---------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_signatory_role_starts_on_verification_and_ends_on_withdrawal(world):
     pending = submit_claim(world.manager, world.seat)
     assert (pending.state, pending.seat.roles) == ("claimed", {Role.viewer})
@@ -120,6 +121,7 @@ def test_signatory_role_starts_on_verification_and_ends_on_withdrawal(world):
     assert len(db.read(members.list_seat_claims, world.staff, seat_id=world.seat.id)) == 2
 
 
+@pytest.mark.variation
 def test_claim_notifies_staff_and_decisions_notify_claimant_and_signatory(world):
     verified = verify_claim(world.staff, submit_claim(world.manager, world.seat))
     withdraw(world.staff, verified)
@@ -166,6 +168,7 @@ def test_claim_accepts_questions_and_evidence_only_until_decided(world):
             late_action()
 
 
+@pytest.mark.variation
 def test_rejecting_claim_requires_reason_and_keeps_verified_authority(world):
     current = make_verified_claim(world.seat, world.manager, world.staff)
     second = submit_claim(world.manager, world.seat, words="Director")
@@ -176,6 +179,7 @@ def test_rejecting_claim_requires_reason_and_keeps_verified_authority(world):
     assert Role.signatory in world.load_seat().roles
 
 
+@pytest.mark.variation
 def test_claim_by_staff_must_be_verified_by_another_staff_user(world):
     claim = submit_claim(world.staff, world.seat)
     with pytest.raises(Forbidden):
@@ -200,12 +204,14 @@ def test_officer_claim_needs_administrator_and_different_verifier(world):
 # --- hostile ----------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_manager_cannot_claim_authority_for_own_seat(world):
     with pytest.raises(Forbidden):
         submit_claim(world.manager, world.boss_seat)
     assert world.load_seat(world.boss_seat).granted == {Role.manager}
 
 
+@pytest.mark.variation
 def test_user_cannot_claim_authority_for_own_seat_at_another_member(world):
     other = make_member("b", "B Inc.", "", "")
     other_seat = give_seat(world.boss, other, Role.viewer)
@@ -218,6 +224,7 @@ def test_user_cannot_claim_authority_for_own_seat_at_another_member(world):
         submit_claim(as_staff, other_seat)
 
 
+@pytest.mark.variation
 def test_manager_cannot_claim_authority_for_account_with_same_name(world):
     namesake = make_person("ichiro@private.example", "社長　一郎")
     seat = give_seat(namesake, world.member, Role.viewer)
@@ -225,6 +232,7 @@ def test_manager_cannot_claim_authority_for_account_with_same_name(world):
         submit_claim(world.manager, seat)
 
 
+@pytest.mark.variation
 def test_claim_for_invitee_with_claimants_name_cannot_be_verified(world):
     db.run(
         members.set_association,
@@ -262,6 +270,7 @@ def _newest_token():
     return read_invitation_tokens(mailer.get_mailer().backend.folder)[-1]
 
 
+@pytest.mark.variation
 def test_member_users_cannot_verify_or_reject_claims(world):
     claim = submit_claim(world.manager, world.seat)
     second = actor_for(make_person("m2@mizuki.example", "M"), Role.manager, member=world.member)
@@ -273,6 +282,7 @@ def test_member_users_cannot_verify_or_reject_claims(world):
     assert world.load_seat().roles == {Role.viewer}
 
 
+@pytest.mark.variation
 def test_staff_user_cannot_verify_claim_for_own_member_seat(world):
     seat = give_seat(world.second, world.member, Role.viewer)
     claim = submit_claim(world.manager, seat)
@@ -281,6 +291,7 @@ def test_staff_user_cannot_verify_claim_for_own_member_seat(world):
     assert verify_claim(world.staff, claim).state == "verified"
 
 
+@pytest.mark.variation
 def test_database_requires_verifier_who_is_not_the_claimant(world):
     claim = submit_claim(world.staff, world.seat)
     with pytest.raises(IntegrityError, match=r"(?i)check constraint"), db.transaction() as session:
@@ -293,6 +304,7 @@ def test_database_requires_verifier_who_is_not_the_claimant(world):
         session.execute(sa.update(Authority).where(Authority.id == claim.id).values(state="verified"))
 
 
+@pytest.mark.variation
 def test_replaced_claim_cannot_be_verified(world):
     older = submit_claim(world.manager, world.seat, words="Director")
     newer = submit_claim(world.manager, world.seat, words="Emperor")
@@ -305,6 +317,7 @@ def test_replaced_claim_cannot_be_verified(world):
     assert verify_claim(world.staff, newer).seat.authority == "Emperor"
 
 
+@pytest.mark.variation
 def test_name_change_during_review_makes_claim_verification_stale(world):
     claim = submit_claim(world.manager, world.seat)
     db.run(identity.edit_account, actor_for(world.clerk), name="Somebody Else", language="ja")
@@ -316,6 +329,7 @@ def test_name_change_during_review_makes_claim_verification_stale(world):
     assert world.load_seat().roles == {Role.viewer}
 
 
+@pytest.mark.variation
 def test_authority_expires_without_restoring_replaced_authority(world):
     end = AT + timedelta(days=10)
     older = make_verified_claim(world.seat, world.manager, world.staff, words="for good")
@@ -333,6 +347,7 @@ def test_authority_expires_without_restoring_replaced_authority(world):
     assert signatories == ()
 
 
+@pytest.mark.variation
 def test_another_members_claims_and_evidence_raise_not_found(world):
     other = make_member("b", "B Inc.", "", "")
     outsider = actor_for(make_person("spy@b.example", "Spy"), Role.manager, Role.signatory, member=other)
@@ -380,6 +395,7 @@ def test_evidence_is_readable_only_by_manager_staff_and_signatory_concerned(worl
         db.read(members.read_evidence, world.staff, **{**file_args, "claim_id": other.id})
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("data", [HTML, SVG, png(60_000, 60_000), b"", PDF[:9]])
 def test_invalid_evidence_file_is_rejected_in_claim_and_follow_up(world, data):
     with pytest.raises(ValidationError):
@@ -414,6 +430,7 @@ def test_evidence_upload_over_file_limit_is_rejected(world):
         )
 
 
+@pytest.mark.variation
 def test_database_rejects_changing_or_deleting_evidence(world):
     claim = submit_claim(world.manager, world.seat)
     for statement in (sa.delete(AuthorityFile), sa.update(AuthorityFile).values(name="other.pdf")):
@@ -421,6 +438,7 @@ def test_database_rejects_changing_or_deleting_evidence(world):
             session.execute(statement.where(AuthorityFile.authority_id == claim.id))
 
 
+@pytest.mark.variation
 def test_grant_roles_cannot_add_signatory_or_officer_without_claim(world):
     for act in (world.manager, world.staff):
         with pytest.raises(Conflict, match="request verification of the user’s signing authority"):
@@ -430,6 +448,7 @@ def test_grant_roles_cannot_add_signatory_or_officer_without_claim(world):
         db.run(members.grant_roles, world.staff, seat_id=seat.id, roles=[Role.auditor, Role.officer])
 
 
+@pytest.mark.variation
 def test_removed_signatory_role_needs_new_verification_to_return(world):
     make_verified_claim(world.seat, world.manager, world.staff)
     grant = start_test_session(world.clerk.id, world.seat.id, at=AT)
@@ -442,6 +461,7 @@ def test_removed_signatory_role_needs_new_verification_to_return(world):
     assert world.load_seat().roles == {Role.viewer}
 
 
+@pytest.mark.variation
 def test_authority_cannot_be_claimed_or_verified_for_ended_seat(world):
     claim = submit_claim(world.manager, world.seat)
     db.run(members.end_seat, world.manager, seat_id=world.seat.id)
@@ -455,6 +475,7 @@ def test_authority_cannot_be_claimed_or_verified_for_ended_seat(world):
     assert new_seat.standing is None
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("8.2.1", "8.2.2", "8.3.1")
 def test_verifying_claim_requires_fresh_step_up_for_that_claim(world):
     first = submit_claim(world.manager, world.seat)
@@ -472,6 +493,7 @@ def test_verifying_claim_requires_fresh_step_up_for_that_claim(world):
     assert verify_claim(replace(world.staff, proof=proof), first).state == "verified"
 
 
+@pytest.mark.variation
 def test_withdrawing_authority_requires_reason_and_ends_sessions(world):
     verified = make_verified_claim(world.seat, world.manager, world.staff)
     grant = start_test_session(world.clerk.id, world.seat.id, at=AT)
@@ -530,6 +552,7 @@ def test_authority_expiry_warning_is_sent_once_thirty_days_ahead(world):
     assert world.load_seat(at=early.at).days_left(early.at) is None
 
 
+@pytest.mark.variation
 def test_concurrent_workers_send_authority_expiry_warning_once(world):
     from tests.support.scenarios.races import run_concurrently
 
@@ -542,12 +565,14 @@ def test_concurrent_workers_send_authority_expiry_warning_once(world):
     assert len(list_warned_recipients()) == 4
 
 
+@pytest.mark.variation
 def test_no_authority_expiry_warning_is_due_for_ended_seat(world):
     make_verified_claim(world.seat, world.manager, world.staff, valid_until=AT + timedelta(days=20))
     db.run(members.end_seat, world.manager, seat_id=world.seat.id)
     assert not db.read(members.has_expiring_authority, system_actor(AT))
 
 
+@pytest.mark.variation
 def test_claim_with_future_document_date_is_rejected(world):
     with pytest.raises(ValidationError):
         submit_claim(world.manager, world.seat, document_date=date(2027, 1, 1))

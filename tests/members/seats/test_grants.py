@@ -74,6 +74,7 @@ def assert_step_up_required(use_case, act, *proofs: StepUpProof | None, **argume
 EXPIRED_AT = AT - STEP_UP_MAX_AGE - timedelta(seconds=1)
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("7.5.3", "8.2.1")
 def test_inviting_requires_step_up_bound_to_address_member_and_roles(mizuki):
     act = manager_of(mizuki)
@@ -125,6 +126,7 @@ def test_bulk_invitation_requires_step_up_bound_to_preview(mizuki):
     assert len(db.run(members.invite_many, with_proof(act, proof(binding)), **arguments)) == 2
 
 
+@pytest.mark.variation
 def test_correcting_invitation_requires_step_up_bound_to_new_address(mizuki):
     act = manager_of(mizuki)
     invitation = invite(mizuki, roles=[Role.viewer])
@@ -145,6 +147,7 @@ def test_correcting_invitation_requires_step_up_bound_to_new_address(mizuki):
     )
 
 
+@pytest.mark.variation
 def test_inviting_referred_colleague_requires_step_up_bound_to_colleague(mizuki, inbox):
     act = manager_of(mizuki)
     invitation = invite(mizuki, roles=[Role.viewer])
@@ -161,6 +164,7 @@ def test_inviting_referred_colleague_requires_step_up_bound_to_colleague(mizuki,
     )
 
 
+@pytest.mark.variation
 def test_handover_role_change_and_ending_seat_each_need_own_step_up(mizuki):
     act = manager_of(mizuki)
     seat = give_seat(make_person(AYA), mizuki, Role.viewer)
@@ -187,6 +191,7 @@ def test_handover_role_change_and_ending_seat_each_need_own_step_up(mizuki):
         db.run(use_case, with_proof(act, proof(binding, SEATS)), seat_id=seat.id, **arguments)
 
 
+@pytest.mark.variation
 def test_granting_more_roles_than_step_up_covers_is_rejected(mizuki):
     act = manager_of(mizuki)
     seat = give_seat(make_person(AYA), mizuki, Role.viewer)
@@ -230,6 +235,7 @@ def code() -> dict[str, str]:
     return {"code": next_code("boss@mizuki.example")}
 
 
+@pytest.mark.variation
 def test_invitation_form_includes_step_up_and_retains_input(manager):
     assert STEP_UP_FIELD in manager.get(manager.path)
     text = manager.post(manager.path, 422, email=AYA, **FIELDS)
@@ -238,6 +244,7 @@ def test_invitation_form_includes_step_up_and_retains_input(manager):
     assert manager.post(manager.path, email=AYA, **FIELDS, **code()) == f"/members/{manager.member.id}"
 
 
+@pytest.mark.variation
 def test_step_up_on_invitation_form_does_not_cover_another_address(manager):
     """The first attempt fails for another reason and leaves a valid proof for that invitee only."""
     # Sent now, so that it has not expired.
@@ -301,6 +308,7 @@ def _invitations():
         return list(session.scalars(sa.select(Invitation)))
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("path", ["address", "named"])
 def test_address_correction_and_referral_pages_prompt_for_step_up(manager, path, tmp_path):
     invitation = invite(manager.member, email=AYA, roles=[Role.viewer])

@@ -31,6 +31,7 @@ def manager_of(member, person=None):
     return make_actor(Role.manager, member_id=member.id, person_id=person and person.id, at=AT)
 
 
+@pytest.mark.variation
 def test_seat_is_selected_automatically_only_if_user_has_exactly_one(database):
     first_member, second_member, person = make_member(), make_member("b", "B", "", ""), make_person()
     assert db.read(lambda s, a: members.seat_for_session(s, person.id, None), system_actor(AT)) == (None, 0)
@@ -62,6 +63,7 @@ def test_session_can_choose_only_its_own_users_seat(database):
     assert view.seat_id == own_seat.id
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_managers_claim_takes_effect_only_after_staff_verification(database, inbox):
     member, boss, clerk = make_member(), make_person(name="社長 一郎"), make_person("clerk@mizuki.example")
@@ -98,6 +100,7 @@ def test_user_cannot_grant_own_role(database):
     assert db.run(members.grant_roles, act, seat_id=seat.id, roles=[Role.manager]).roles == {Role.manager}
 
 
+@pytest.mark.variation
 def test_staff_user_added_as_signatory_cannot_verify_own_claim(database):
     member, person = make_member(), make_person()
     give_seat(person, None, Role.case_manager)
@@ -117,6 +120,7 @@ def test_staff_user_added_as_signatory_cannot_verify_own_claim(database):
         verify_claim(act, claim)
 
 
+@pytest.mark.variation
 def test_signatory_role_added_to_staff_created_viewer_is_unverified(database):
     """Creating a viewer's seat does not mean that staff verified signing authority."""
     member, person = make_member(), make_person()
@@ -233,6 +237,7 @@ def test_database_allows_one_active_seat_per_person_and_member(database, with_me
         insert_duplicate(session, system_actor(AT))
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_active_seats_are_filtered_by_role(database):
     member = make_member()

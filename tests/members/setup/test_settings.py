@@ -68,11 +68,13 @@ def test_each_settings_page_changes_only_its_own_settings(browser):
     assert (settings["assurance"], settings["timezone"]) == ("standard", "America/Lima")
 
 
+@pytest.mark.variation
 def test_invitations_default_to_association_language(browser):
     for path in (f"/members/{make_member().id}/invite", "/members/invitations"):
         assert '<option selected value="en">' in browser.get(path)
 
 
+@pytest.mark.variation
 def test_changing_the_assurance_level_is_confirmed_and_logged(browser):
     restore_step_up(browser.client.application)
     browser.post("/settings/assurance", 422, level="strict")
@@ -84,6 +86,7 @@ def test_changing_the_assurance_level_is_confirmed_and_logged(browser):
     assert entry.content["payload"] == {"from": "standard", "to": "strict"}
 
 
+@pytest.mark.variation
 def test_only_an_administrator_changes_the_assurance_level(admin):
     with pytest.raises(Forbidden):
         db.run(members.change_assurance, add_staff("k@a.example", Role.case_manager), level=Assurance.strict)
@@ -111,6 +114,7 @@ def test_self_appointment_as_officer_fails_at_strict_with_colleague_or_without_s
         db.run(members.appoint_self_as_officer, admin, title="Chair")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("environment", "chosen", "zone"),
     [

@@ -129,6 +129,7 @@ def test_evidence_is_served_as_attachment_to_authorized_users_only(app, staff, c
     assert Browser(app).client.get(f"{claim_path}/files/{file_id}").status_code == 303
 
 
+@pytest.mark.variation
 def test_claim_verify_and_withdraw_forms_require_step_up(app, staff, company):  # noqa: F811
     _member, boss, _clerk, seats = company
     restore_step_up(app)
@@ -216,6 +217,7 @@ def test_association_page_enables_two_person_rule(staff):  # noqa: F811
     assert db.read(lambda s, _a: members.get_association(s).settings["two_people"], system_actor(NOW)) is True
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("by_staff", "basis", "can_sign"),
     [(True, "Director", True), (True, " ", False), (False, "Director", False)],

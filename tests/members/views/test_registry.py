@@ -80,6 +80,7 @@ def member_fields(**changes):
     }
 
 
+@pytest.mark.variation
 def test_staff_create_edit_and_search_members(staff):
     assert "No members found" in staff.get("/members")
     member_path = staff.post("/members/new", **member_fields())
@@ -97,6 +98,7 @@ def test_staff_create_edit_and_search_members(staff):
     assert "already belongs" not in staff.get("/members")
 
 
+@pytest.mark.variation
 def test_member_import_page_previews_changes_before_applying_them(staff):
     def upload(text, status):
         token = staff.token("/members/import")
@@ -145,6 +147,7 @@ def submit_preview(staff, page, action=None, **changes):
     return staff.client.post(action or form.action, data=data | changes, follow_redirects=True).text
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("changes", "result", "count"),
     [
@@ -167,6 +170,7 @@ def test_lapsed_member_leaves_only_through_the_choice_in_the_preview(staff, chan
     assert len(db.read(members.list_members, system_actor(NOW))) == count
 
 
+@pytest.mark.variation
 def test_unchanged_companies_are_counted_and_can_be_opened(staff):
     lines = "Company,Email\nOtter Ltd,ida@otter.example"
     submit_preview(staff, preview_lines(staff, lines))
@@ -217,6 +221,7 @@ def test_member_import_column_mapping_can_be_changed_and_is_saved(staff):
     assert "Lune Films" in send(200)
 
 
+@pytest.mark.variation
 def test_invited_manager_accepts_on_page_and_enrols_second_factor(app, staff, anonymous, tmp_path):
     member = make_member()
     fields = {
@@ -246,6 +251,7 @@ def test_invited_manager_accepts_on_page_and_enrols_second_factor(app, staff, an
     assert "General Counsel" in manager.get(f"/members/{member.id}")
 
 
+@pytest.mark.variation
 def test_declined_invitation_shows_escaped_reason_to_staff(app, staff, anonymous, tmp_path):
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
@@ -255,6 +261,7 @@ def test_declined_invitation_shows_escaped_reason_to_staff(app, staff, anonymous
     assert "&lt;b&gt;Ask&lt;/b&gt; 山田" in staff.get(f"/members/{member.id}")
 
 
+@pytest.mark.variation
 def test_staff_resend_and_revoke_invitation_on_member_page(staff, anonymous, tmp_path):
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="en")
@@ -269,6 +276,7 @@ def test_staff_resend_and_revoke_invitation_on_member_page(staff, anonymous, tmp
     assert "was revoked" in anonymous.get(f"/invitation/{new_token}")
 
 
+@pytest.mark.variation
 def test_existing_user_accepts_second_seat_and_must_choose_between_seats(app, staff, tmp_path):
     first, second = make_member(), make_member("b", "B Inc.", "", "")
     browser = sign_in_member_user(app, first, Role.viewer)
@@ -325,6 +333,7 @@ def test_bulk_invitation_page_sends_only_valid_previewed_lines(staff, tmp_path):
     assert "has already been invited" in text
 
 
+@pytest.mark.variation
 def test_uploaded_invitation_file_is_converted_to_editable_lines(staff):
     make_member()
     data = {
@@ -383,6 +392,7 @@ def test_invitee_refers_colleague_and_staff_invite_the_colleague(app, staff, ano
     assert "山田 一郎" in staff.get(f"/invitations/{rows[0].id}")  # The history shows the first invitee.
 
 
+@pytest.mark.variation
 def test_invitation_reminders_can_be_turned_off_and_on(staff, tmp_path):
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
@@ -411,6 +421,7 @@ def test_correcting_invitation_address_revokes_old_link_and_sends_new_one(staff,
     assert "aya@mizuki.example" in anonymous.get(f"/invitation/{new_token}")
 
 
+@pytest.mark.variation
 def test_seat_page_omits_signatory_role_and_requires_step_up_to_end_seat(app, staff):
     member = make_member()
     manager = sign_in_member_user(app, member, Role.manager)

@@ -50,6 +50,7 @@ def list_requests():
     return db.read(log.list_log_entries, SYSTEM, kind="ops:backup:requested")
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_downloaded_backup_restores_an_issued_letter(
     database, make_scenario, create_empty_installation, tmp_path
@@ -83,6 +84,7 @@ def test_downloaded_backup_recovers_in_a_new_log(open_portal, create_empty_insta
     assert len(list_requests()) == 1
 
 
+@pytest.mark.variation
 def test_download_requires_step_up_and_a_repeated_passphrase(open_portal):
     browser = open_portal()
     assert "12" in browser.post(PATH, 422, key_password="short", repeat_password="short")
@@ -96,6 +98,7 @@ def test_download_requires_step_up_and_a_repeated_passphrase(open_portal):
     assert ".rensho" in browser.get("/settings/status")
 
 
+@pytest.mark.variation
 def test_administrator_cannot_override_the_configured_passphrase(open_portal, tmp_path):
     browser = open_portal(backup_passphrase="known to the operator")
     assert "key_password" not in browser.get(PATH)

@@ -92,6 +92,7 @@ def test_checkpoint_of_a_used_log_is_not_cleared(sqlite_database, installation):
     assert key.read_last_checkpoint().size == 5
 
 
+@pytest.mark.variation
 def test_restore_into_an_installation_with_data_is_rejected(backup, installation):
     with pytest.raises(PortalError, match="already contains data"):
         restore_from(backup, installation)
@@ -116,6 +117,7 @@ def test_keys_in_a_backup_are_encrypted_and_need_the_passphrase_to_restore(
     assert restore_from(backup, target).entries == 5
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("damage", ["cut", "flipped", "no backup"])
 def test_damaged_backup_file_is_rejected(backup, create_empty_installation, damage):
     data = bytearray(backup.read_bytes())
@@ -169,6 +171,7 @@ def test_concurrent_backups_to_one_path_do_not_corrupt_each_other(
         assert last.data("b") == b"of the first"
 
 
+@pytest.mark.variation
 def test_temporary_backup_file_is_not_written_through_a_symlink(backup, installation, tmp_path):
     (tmp_path / "other").write_bytes(b"somebody's")
     backup.with_name(f".{backup.name}.part").symlink_to(tmp_path / "other")

@@ -78,6 +78,7 @@ def extend_log(installation):
     return db.run(log.sign_checkpoint, act, key=installation.log_key).text
 
 
+@pytest.mark.variation
 def test_worker_backs_up_once_a_night_and_catches_up_after_downtime(database, tmp_path, folder):
     stamp_head_revision(database)
     installation = open_installation(tmp_path, folder)
@@ -96,12 +97,14 @@ def test_restart_on_an_empty_disk_writes_no_backup(sqlite_database, tmp_path, fo
     assert not report(installation, NOON + DAY, Level.error)
 
 
+@pytest.mark.variation
 def test_nightly_backup_time_follows_the_time_zone(installation):
     settings = replace(installation.settings, timezone="Europe/Berlin")
     summer = system_actor(datetime(2027, 3, 28, 12, tzinfo=UTC))  # The clocks changed that night.
     assert db.read(schedule.get_last_backup_time, summer, settings=settings) == summer.at.replace(hour=1)
 
 
+@pytest.mark.variation
 def test_backup_is_private_and_includes_the_keys(installation, folder):
     run_worker(installation, NOON)
     (path,) = list_backups(folder)
@@ -114,6 +117,7 @@ def test_backup_is_private_and_includes_the_keys(installation, folder):
     assert "keys" in report(with_settings(installation, backup_passphrase=""), NOON, Level.warning)
 
 
+@pytest.mark.variation
 def test_retention_deletes_only_this_installations_scheduled_backups(installation, folder):
     run_worker(installation, NOON)
     (first,) = list_backups(folder)
@@ -161,6 +165,7 @@ def test_failed_scheduled_backup_deletes_nothing_and_is_reported_and_retried(
     assert not report(installation, NOON + DAY + HOUR, Level.error)
 
 
+@pytest.mark.variation
 def test_incomplete_backup_does_not_replace_older_ones(installation, folder, monkeypatch):
     installation = with_settings(installation, backup_keep=1)
     run_worker(installation, NOON)

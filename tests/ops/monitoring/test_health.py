@@ -40,6 +40,7 @@ def sign_checkpoint(installation) -> None:
     db.run(log.sign_checkpoint, system_actor(datetime.now(UTC)), key=installation.log_key)
 
 
+@pytest.mark.variation
 def test_healthy_installation_passes_all_checks_and_no_probe_file_remains(installation):
     append_log_entry(datetime.now(UTC))
     sign_checkpoint(installation)
@@ -111,6 +112,7 @@ def test_clock_check_fails_if_the_clock_disagrees_with_the_log_or_database(insta
     )
 
 
+@pytest.mark.variation
 def test_log_check_fails_if_the_log_is_behind_its_signed_checkpoint(installation, database):
     append_log_entry(datetime.now(UTC))
     sign_checkpoint(installation)

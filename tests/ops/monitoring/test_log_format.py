@@ -63,6 +63,7 @@ def parse_events(stream, kind=None) -> list[dict]:
     return [record for record in records if kind in {None, record["event"]}]
 
 
+@pytest.mark.variation
 def test_request_id_is_logged_for_the_request_its_job_and_its_email(app, capture_log):
     stream, browser, request_id = capture_log(log="json"), Browser(app), new_id()
     token = browser.token("/reset")
@@ -139,6 +140,7 @@ def test_application_log_contains_no_personal_data_or_credentials(app, capture_l
     ] == []
 
 
+@pytest.mark.variation
 def test_request_id_header_is_trusted_only_if_valid_and_from_a_proxy(database, tmp_path):
     direct = small_app(tmp_path / "alone").test_client()
     proxied = small_app(tmp_path / "behind", trusted_proxies=1).test_client()

@@ -54,6 +54,7 @@ def value(samples: dict[str, float], name: str, **labels: str) -> float:
     return samples.get(f"{name}{sorted(labels.items())}", 0.0)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "authorization", [None, "Bearer ", f"Bearer {TOKEN}x", f"Basic {TOKEN}", "Bearer é", TOKEN]
 )
@@ -113,6 +114,7 @@ def test_metrics_report_requests_use_cases_queues_and_checks(app):
     assert not re.search(r"@|mizuki|水城|aya|a-token|[0-9a-f]{32}", str(samples))
 
 
+@pytest.mark.variation
 def test_metrics_are_still_served_when_the_database_is_unreachable(app):
     db.set_database(db.Database("sqlite:////nowhere/none.db"))
     samples = scrape_metrics(app)

@@ -26,6 +26,8 @@ from tests.members.conftest import PASSWORD
 from tests.ops.settings.fakes import PASSPHRASE, make_certificate_file
 from tests.signoffs import conftest
 
+pytestmark = pytest.mark.variation
+
 scenario, make_scenario = conftest.scenario, conftest.make_scenario  # the fixtures
 SYSTEM = system_actor(datetime.now(UTC))
 

@@ -99,6 +99,7 @@ def get_pause_reason() -> str | None:
     return db.read(get_queue_status, SYSTEM).reason
 
 
+@pytest.mark.variation
 def test_saved_mail_server_sends_test_email_and_disables_test_inbox(browser, smtp):
     assert "No email server is in use" in browser.post("/settings/email/test", 422, page="/settings/email")
     browser.get("/inbox")
@@ -113,6 +114,7 @@ def test_saved_mail_server_sends_test_email_and_disables_test_inbox(browser, smt
     assert "Test inbox" not in browser.get("/settings")
 
 
+@pytest.mark.variation
 def test_the_email_page_warns_that_open_requests_are_sent_once_a_server_is_saved(browser):
     assert "are sent to their real addresses" in browser.get("/settings/email")
 
@@ -125,6 +127,7 @@ def test_email_page_warns_about_the_sent_folder_and_saves_the_daily_limit(browse
     assert mailer.refresh_mailer().daily_limit == 500
 
 
+@pytest.mark.variation
 def test_email_log_does_not_call_an_email_in_the_test_inbox_sent(browser, smtp):
     queue_email()
     deliver()
@@ -132,6 +135,7 @@ def test_email_log_does_not_call_an_email_in_the_test_inbox_sent(browser, smtp):
     assert "In test inbox" in browser.get("/messages")
 
 
+@pytest.mark.variation
 def test_saving_email_settings_resumes_a_paused_queue_with_the_new_server(browser, smtp):
     browser.post("/settings/email", **{**MAIL, "port": free_port()})
     queue_email()
@@ -143,6 +147,7 @@ def test_saving_email_settings_resumes_a_paused_queue_with_the_new_server(browse
     assert mailer.get_mailer().rate == 120
 
 
+@pytest.mark.variation
 def test_smtp_password_is_encrypted_and_never_shown_or_logged(browser):
     assert SECRET not in browser.post("/settings/email", 422, **{**ACCOUNT, "sender": "nobody"})
     browser.post("/settings/email", **ACCOUNT)
@@ -166,6 +171,7 @@ def test_blank_smtp_password_keeps_the_stored_one_only_for_the_same_account(brow
     assert get_current(browser).settings.mail_password == ""
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "extra",
     [{"method": "microsoft", "tenant": "alliance.example"}, {"method": "google", "refresh_token": SECRET}],
@@ -180,6 +186,7 @@ def test_oauth_secrets_are_kept_only_for_the_same_server(browser, extra):
     assert "Enter this again" in browser.post("/settings/email", 422, **{**fields, "host": "localhost"})
 
 
+@pytest.mark.variation
 def test_invalid_email_hosts_and_time_stamp_urls_are_rejected(browser):
     for host in ("a:b@localhost", "localhost/x", "smtp://localhost", "a..b"):
         assert "only the host name" in browser.post("/settings/email", 422, **{**MAIL, "host": host})
@@ -192,6 +199,7 @@ def test_invalid_email_hosts_and_time_stamp_urls_are_rejected(browser):
     assert list_rows() == []
 
 
+@pytest.mark.variation
 def test_changing_system_settings_requires_step_up_authentication(browser):
     restore_step_up(browser.client.application)
     browser.post("/settings/email", 422, **MAIL)
@@ -205,6 +213,7 @@ def test_changing_system_settings_requires_step_up_authentication(browser):
     browser.post("/settings/timestamps", 422, url="http://localhost/")
 
 
+@pytest.mark.variation
 def test_environment_overrides_stored_settings_and_its_secrets_are_not_shown(open_portal):
     browser = open_portal(mail=f"smtp://me:{SECRET}@localhost:2525", tsa_urls=(f"http://localhost/{SECRET}",))
     settings = get_current(browser).settings
@@ -231,6 +240,7 @@ def test_any_mail_environment_variable_disables_stored_email_settings(tmp_path):
     assert not accepts(RENSHO_MAIL_FROM="office@alliance.example")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("mode", ["demo", "rehearsal"])
 def test_demo_or_rehearsal_ignores_a_stored_email_server(open_portal, smtp, mode):
     browser = open_portal(**{mode: True})
@@ -268,6 +278,7 @@ def test_stored_server_on_a_private_network_needs_the_operators_permission(open_
     assert not allowed.settings.is_tsa_public_only
 
 
+@pytest.mark.variation
 def test_link_local_mail_server_is_rejected_without_connecting(browser, monkeypatch):
     browser.post("/settings/email", **{**MAIL, "host": "relay.example"})
     monkeypatch.setattr(
@@ -277,6 +288,7 @@ def test_link_local_mail_server_is_rejected_without_connecting(browser, monkeypa
     assert "Use a public email server" in browser.post("/settings/email/test", 422, page="/settings")
 
 
+@pytest.mark.variation
 def test_test_emails_are_rate_limited(browser):
     token = browser.token("/settings")
     statuses = [
@@ -286,6 +298,7 @@ def test_test_emails_are_rate_limited(browser):
     assert 429 in statuses
 
 
+@pytest.mark.variation
 def test_a_time_stamp_authority_is_saved_tested_and_removed(browser):
     with FakeAuthorities() as authorities:
         account = {"url": authorities.url + "tsa", "user": "office"}
@@ -343,6 +356,7 @@ def test_unreadable_settings_are_reported_and_never_replaced_by_defaults(browser
     assert get_current(browser).unreadable_settings == {}
 
 
+@pytest.mark.variation
 def test_readyz_fails_seal_check_if_uploaded_certificate_cannot_be_decrypted(browser):
     upload(browser, make_certificate_file())
     db.run(
@@ -351,6 +365,7 @@ def test_readyz_fails_seal_check_if_uploaded_certificate_cannot_be_decrypted(bro
     assert "seal: not ok" in browser.client.get("/readyz").text
 
 
+@pytest.mark.variation
 def test_stored_settings_survive_a_new_secret_key(browser):
     browser.post("/settings/email", **ACCOUNT)
     installation = browser.client.application.extensions["rensho-house"]
@@ -359,6 +374,7 @@ def test_stored_settings_survive_a_new_secret_key(browser):
     assert rotated.current().settings.mail_password == SECRET
 
 
+@pytest.mark.variation
 def test_existing_seal_is_kept_until_it_is_replaced(browser):
     db.run(members.set_association, SYSTEM, **ASSOCIATION, language="en", with_seal=True)
     assert db.fetch(lambda session: session.scalars(sa.select(Job).filter_by(kind="seal.create")).all()) == []

@@ -43,6 +43,7 @@ def get_problem(installation):
     return hooks.describe_seal(installation, SYSTEM.at).problem
 
 
+@pytest.mark.variation
 def test_seal_revocation_found_by_the_worker_is_reported_without_network_requests(installation, ca):
     assert get_problem(installation) is None
     registry = JobRegistry()

@@ -100,6 +100,7 @@ def queue_email():
     )
 
 
+@pytest.mark.variation
 def test_doctor_fails_if_the_mail_server_is_unreachable_but_readyz_does_not(app):
     result = run_command(app, "doctor")
     assert result.exit_code == 1
@@ -109,6 +110,7 @@ def test_doctor_fails_if_the_mail_server_is_unreachable_but_readyz_does_not(app)
     assert app.test_client().get("/readyz").status_code == 200
 
 
+@pytest.mark.variation
 def test_paused_email_queue_is_reported_as_an_error(installation, client):
     queue_email()
     assert not report(installation, Level.error)
@@ -124,6 +126,7 @@ def test_missing_mail_server_is_an_error_unless_the_installation_is_local(instal
     assert "No email server" in report(replace(installation, settings=public), Level.error)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("work", ["job", "email", "log entry"])
 def test_overdue_job_email_or_log_entry_is_reported_as_a_warning(installation, work):
     later = datetime.now(UTC) + timedelta(hours=2)
@@ -138,6 +141,7 @@ def test_overdue_job_email_or_log_entry_is_reported_as_a_warning(installation, w
     assert "overdue" in report(installation, Level.warning, later)
 
 
+@pytest.mark.variation
 def test_seal_that_expires_soon_is_a_warning(installation):
     end = installation.sealer.not_after
     assert "expires in 29 days" in report(installation, Level.warning, end - timedelta(days=29))
@@ -150,6 +154,7 @@ def test_seal_with_a_limitation_is_an_error(installation):
     assert report(replace(installation, sealer=sealer), Level.error) == "Not found."
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("settings", [{}])
 def test_doctor_reports_a_revoked_seal_or_an_unknown_status(app, monkeypatch):
     status = checks.revocation.CertificateStatus((), error="no CRL")
@@ -162,6 +167,7 @@ def test_doctor_reports_a_revoked_seal_or_an_unknown_status(app, monkeypatch):
     assert f"BAD {checks.REVOKED}" in result.output
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("settings", [{}])
 def test_manual_backup_is_reported_by_doctor_and_the_status_page(app, client, tmp_path):
     before = run_command(app, "doctor")
@@ -173,6 +179,7 @@ def test_manual_backup_is_reported_by_doctor_and_the_status_page(app, client, tm
     assert "manual.rensho" in read_page(client)
 
 
+@pytest.mark.variation
 def test_status_page_makes_no_connections_and_writes_nothing(client, monkeypatch):
     calls = []
     monkeypatch.setattr(socket.socket, "connect", lambda *args: calls.append(args))
@@ -208,6 +215,7 @@ def test_full_system_check_runs_in_the_background_and_its_results_are_shown(app,
     assert "Could not connect to the" in text
 
 
+@pytest.mark.variation
 def test_only_administrators_can_read_system_status_or_request_a_check(installation):
     act = make_actor(Role.case_manager, Role.auditor)
     with pytest.raises(Forbidden):
@@ -242,11 +250,13 @@ def test_doctor_fails_for_each_group_of_settings_that_cannot_be_decrypted(app, i
     assert run_command(app, "doctor").exit_code == 1
 
 
+@pytest.mark.variation
 def test_self_signed_seal_is_a_warning_unless_the_installation_is_local(installation):
     assert "is self-signed" not in report(installation, Level.warning)
     public = replace(installation.settings, base_url="https://portal.association.example")
     assert "is self-signed" in report(replace(installation, settings=public), Level.warning)
 
 
+@pytest.mark.variation
 def test_status_page_marks_settings_as_current_in_the_navigation(client):
     assert re.search(r'<a href="/settings"[^>]* aria-current', client.get(PATH).text)

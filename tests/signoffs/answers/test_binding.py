@@ -62,6 +62,7 @@ def add_exhibit(scenario, folder, title, **details):
 # --- The frame ---
 
 
+@pytest.mark.variation
 def test_issued_record_ignores_campaign_changes_made_after_vote_opened(scenario, tmp_path, monkeypatch):
     monkeypatch.setattr(snapshot, "_collect_works", lambda *_: [])  # Works are stubbed.
     add_exhibit(scenario, tmp_path, "First", prompt="a witch", product="Reel 2", work="Cloud Story")
@@ -87,6 +88,7 @@ def test_issued_record_ignores_campaign_changes_made_after_vote_opened(scenario,
     assert OTHER_ADDRESSEE not in str(record)
 
 
+@pytest.mark.variation
 def test_signoff_and_countersignature_record_displayed_frame_digest(scenario):
     scenario.open()
     document = scenario.sign(0).document
@@ -101,6 +103,7 @@ def test_signoff_and_countersignature_record_displayed_frame_digest(scenario):
     assert act["shown"] == {"revision": scenario.round.revision_digest, "frame": scenario.round.frame_digest}
 
 
+@pytest.mark.variation
 def test_signing_or_countersigning_with_wrong_frame_digest_is_rejected(scenario):
     scenario.open()
     with pytest.raises(StaleDataError, match="the exhibits or the order of signatories"):
@@ -119,6 +122,7 @@ def test_signing_or_countersigning_with_wrong_frame_digest_is_rejected(scenario)
 # --- Lost permissions ---
 
 
+@pytest.mark.variation
 def test_user_whose_seat_ended_cannot_sign_withdraw_or_countersign(scenario):
     scenario.open()
     member_id = scenario.member_ids[0]
@@ -140,6 +144,7 @@ def test_user_whose_seat_ended_cannot_sign_withdraw_or_countersign(scenario):
     assert scenario.countersign(1 - ended_index).state == "complete"
 
 
+@pytest.mark.variation
 @pytest.mark.undisturbed
 def test_leaving_campaign_and_opening_round_lock_same_campaign_row(scenario, monkeypatch):
     locked_ids = []
@@ -161,6 +166,7 @@ def test_leaving_campaign_and_opening_round_lock_same_campaign_row(scenario, mon
 # --- Reservations ---
 
 
+@pytest.mark.variation
 def test_lifting_reservation_requires_digest_of_latest_reply(scenario):
     scenario.open()
     reservation = scenario.sign(
@@ -183,6 +189,7 @@ def test_lifting_reservation_requires_digest_of_latest_reply(scenario):
 # --- Abandoning and cancellation reasons ---
 
 
+@pytest.mark.variation
 def test_numbered_letter_cannot_be_abandoned(scenario):
     scenario.open()
     scenario.carry()
@@ -203,6 +210,7 @@ def test_abandoning_letter_cancels_open_vote(scenario):
     assert (view.state, view.close_code, view.close_reason) == ("cancelled", "abandoned", None)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("close_code", "expected"),
     [("superseded", "A newer revision"), ("abandoned", "decided not to send this letter")],

@@ -15,7 +15,7 @@ from portal.signoffs.models import Signoff
 from portal.signoffs.voiding.service import void_approval
 from tests.signoffs.scenario import AT, CONSENTS, make_answer
 
-pytestmark = pytest.mark.both_databases
+pytestmark = [pytest.mark.variation, pytest.mark.both_databases]
 UNNAMED = CONSENTS | {"naming": "unnamed", "listing": "withheld"}
 
 

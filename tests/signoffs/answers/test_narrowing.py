@@ -34,6 +34,7 @@ def narrow_first(scenario):
     db.run(lambda session, _act: session.add(merge), scenario.staff)
 
 
+@pytest.mark.variation
 def test_later_choice_applies_to_other_members_officer_and_letter_but_not_to_receipt(scenario):
     sign_all(scenario)
     first, second, _ = scenario.member_ids
@@ -72,6 +73,7 @@ def test_joint_issuers_later_choice_blocks_issue_and_it_can_still_withdraw(scena
     assert scenario.now().was_returned
 
 
+@pytest.mark.variation
 def test_joint_issuer_lifts_the_block_by_signing_again(scenario):
     sign_all(scenario, issuers=scenario.member_ids[:1])
     narrow_first(scenario)

@@ -54,6 +54,7 @@ def get_latest_prepared(scenario, member=0):
     )
 
 
+@pytest.mark.variation
 def test_prepared_answer_is_stored_but_not_counted(voting):
     clerk = add_colleague(voting, Role.contributor)
     prepared = prepare(voting, clerk)
@@ -71,6 +72,7 @@ def test_prepared_answer_is_stored_but_not_counted(voting):
     }
 
 
+@pytest.mark.variation
 def test_evidence_names_preparer_only_if_prepared_answer_was_signed(voting):
     clerk = add_colleague(voting, Role.contributor)
     prepared = prepare(voting, clerk)
@@ -82,6 +84,7 @@ def test_evidence_names_preparer_only_if_prepared_answer_was_signed(voting):
     assert voting.sign(0, "abstain").document["act"]["prepared"] is None
 
 
+@pytest.mark.variation
 def test_signatory_may_sign_own_prepared_answer_without_two_person_rule(voting):
     prepare(voting, voting.signatories[voting.member_ids[0]])
     assert voting.sign(0).signoff.approves
@@ -106,6 +109,7 @@ def test_two_person_rule_requires_unchanged_answer_prepared_by_colleague(voting)
     assert voting.withdraw(0)
 
 
+@pytest.mark.variation
 def test_two_person_rule_treats_accounts_with_same_name_as_one_person(voting):
     set_two_person_rule(voting)
     signatory = voting.signatories[voting.member_ids[0]]
@@ -116,6 +120,7 @@ def test_two_person_rule_treats_accounts_with_same_name_as_one_person(voting):
     assert voting.sign(0).document["act"]["prepared"] is None
 
 
+@pytest.mark.variation
 def test_prepared_answer_cannot_be_signed_after_works_list_changes(voting):
     set_two_person_rule(voting)
     clerk = add_colleague(voting, Role.manager)
@@ -129,6 +134,7 @@ def test_prepared_answer_cannot_be_signed_after_works_list_changes(voting):
     assert voting.sign(0)
 
 
+@pytest.mark.variation
 def test_signatorys_own_preparation_supersedes_colleagues(voting):
     """Otherwise a signatory could change the answer and sign it as prepared by the colleague."""
     set_two_person_rule(voting)
@@ -140,6 +146,7 @@ def test_signatorys_own_preparation_supersedes_colleagues(voting):
         voting.sign(0)
 
 
+@pytest.mark.variation
 def test_preparing_answer_is_rejected_if_invalid_stale_unauthorized_or_late(voting):
     clerk = add_colleague(voting, Role.contributor)
     with pytest.raises(ValidationError):

@@ -63,6 +63,7 @@ def test_reusing_idempotency_key_with_different_answer_is_rejected(scenario):
     assert scenario.sign(1, "approve_with_reservation", key=key, reservation=RESERVATION) == reserved
 
 
+@pytest.mark.variation
 def test_each_distinct_reply_to_reservation_is_emailed(scenario):
     scenario.open()
     reservation = reserve(scenario, 0)
@@ -75,12 +76,14 @@ def test_each_distinct_reply_to_reservation_is_emailed(scenario):
 # --- Reasons ---
 
 
+@pytest.mark.variation
 def test_approval_receipt_omits_decline_reason(scenario):
     scenario.open()
     receipt = scenario.sign(0, "approve", reason="Our chairman hates it.")
     assert "chairman" not in str(receipt.document)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("decision", ["approve", "abstain"])
 def test_staff_are_emailed_if_a_signature_is_withdrawn_during_signing(scenario, decision):
     scenario.open()
@@ -89,6 +92,7 @@ def test_staff_are_emailed_if_a_signature_is_withdrawn_during_signing(scenario, 
     assert bool(list_mail("signoffs/withdrawn_early")) is (decision == "approve")
 
 
+@pytest.mark.variation
 def test_withdrawal_reason_with_bidi_override_is_rejected(scenario):
     scenario.open()
     scenario.sign(0)
@@ -114,6 +118,7 @@ def test_reservation_cannot_be_lifted_after_deadline(scenario):
     )
 
 
+@pytest.mark.variation
 def test_withdrawal_after_deadline_applies_to_carried_round(scenario):
     scenario.open()
     scenario.sign(0)
@@ -137,6 +142,7 @@ def test_reservation_cannot_be_lifted_or_answered_after_countersigning(scenario)
             attempt()
 
 
+@pytest.mark.variation
 def test_reservation_cannot_be_answered_after_vote_lapses(scenario):
     """Otherwise the member would be asked to lift a reservation that can no longer be lifted."""
     scenario.open()

@@ -235,6 +235,7 @@ def replace_block_text(document, language, section_id, block, text):
     return replace(document, sections={**document.sections, language: sections})
 
 
+@pytest.mark.variation
 @given(st.sampled_from([entry for entry in PASSAGES if entry[1] == "en"]), st.data())
 def test_adding_or_removing_english_negation_anywhere_is_rejected(passage, data):
     document, language, section, block = passage
@@ -249,6 +250,7 @@ def test_adding_or_removing_english_negation_anywhere_is_rejected(passage, data)
         assert any(change.refused for change in find_flagged_changes(old, new, NAMES))
 
 
+@pytest.mark.variation
 @given(st.sampled_from([entry for entry in PASSAGES if entry[1] == "ja"]), st.data())
 def test_adding_or_removing_japanese_negation_anywhere_is_flagged(passage, data):
     document, language, section, block = passage
@@ -261,6 +263,7 @@ def test_adding_or_removing_japanese_negation_anywhere_is_flagged(passage, data)
         assert find_flagged_changes(old, new, NAMES)
 
 
+@pytest.mark.variation
 @given(st.sampled_from([entry for entry in PASSAGES if re.search(r"\d", entry[3].text)]), st.data())
 def test_changing_any_digit_is_rejected(passage, data):
     document, language, section, block = passage
@@ -276,6 +279,7 @@ def test_changing_any_digit_is_rejected(passage, data):
     )
 
 
+@pytest.mark.variation
 @given(st.sampled_from([entry for entry in PASSAGES if entry[3].kind is BlockKind.demand]), st.data())
 def test_changing_any_character_in_demand_is_flagged(passage, data):
     document, language, section, block = passage
@@ -294,6 +298,7 @@ PASSAGES_WITH_NAMES = [
 ]
 
 
+@pytest.mark.variation
 @given(st.sampled_from(PASSAGES_WITH_NAMES), st.data())
 def test_changing_any_character_in_name_is_flagged(passage, data):
     document, language, section, block, name = passage

@@ -63,6 +63,7 @@ def corrected(scenario):
     return scenario
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_approval_allowing_corrections_counts_after_objection_period(corrected):
     assert not corrected.round.superseded
@@ -85,6 +86,7 @@ def test_approval_allowing_corrections_counts_after_objection_period(corrected):
     assert count_approvals(corrected, WINDOW_END) == 2
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_issued_letter_has_corrected_text_and_receipt_keeps_signed_text(corrected):
     later = corrected.at(corrected.staff, WINDOW_END)
@@ -112,6 +114,7 @@ def test_objection_is_accepted_only_until_objection_period_ends(corrected):
     assert count_approvals(corrected, AT) == 1
 
 
+@pytest.mark.variation
 def test_officer_is_told_whose_signature_a_correction_ended(corrected):
     lines = db.read(list_earlier_signers, corrected.staff, view=corrected.round)
     assert [line.member_id for line in lines] == [corrected.member_ids[1]]
@@ -123,6 +126,7 @@ def test_one_wrong_character_is_offered_as_a_correction(before, expected):
     assert LetterEdit(None, None, (finding,), 0, {}).looks_like_typo is expected
 
 
+@pytest.mark.variation
 def test_member_in_objection_period_is_not_reminded(corrected):
     pending_id, stale_id, silent_id = corrected.member_ids
     waiting = db.read(
@@ -144,6 +148,7 @@ def test_member_in_objection_period_is_not_reminded(corrected):
     assert (result.sent, result.answered) == (2, 1)
 
 
+@pytest.mark.variation
 def test_round_cannot_close_during_objection_period(corrected):
     corrected.sign(2)  # Meets the quorum.
     with pytest.raises(Conflict, match="can still object"):
@@ -153,6 +158,7 @@ def test_round_cannot_close_during_objection_period(corrected):
     assert count_approvals(corrected, DEADLINE) == 2
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_cached_board_count_changes_when_objection_period_ends(corrected):
     def read_board(at):
@@ -176,6 +182,7 @@ def test_cached_board_count_changes_when_objection_period_ends(corrected):
     ]
 
 
+@pytest.mark.variation
 def test_correction_must_be_confirmed_by_second_person_with_step_up(scenario):
     scenario.open()
     correction, colleague = propose(scenario), add_second_staff_user(scenario)
@@ -192,6 +199,7 @@ def test_correction_must_be_confirmed_by_second_person_with_step_up(scenario):
         session.execute(sa.insert(Amendment).values(row))
 
 
+@pytest.mark.variation
 def test_correction_cannot_be_confirmed_by_account_with_proposers_name(scenario):
     scenario.open()
     with pytest.raises(Forbidden, match="a colleague must confirm"):
@@ -230,6 +238,7 @@ def test_correction_rejects_meaning_changes_and_requires_review_of_wording(scena
     assert scenario.now().amendments == ()
 
 
+@pytest.mark.variation
 def test_confirming_correction_needs_open_vote_that_outlasts_objection_period(scenario):
     scenario.open()
     correction, colleague = propose(scenario), add_second_staff_user(scenario)
@@ -240,6 +249,7 @@ def test_confirming_correction_needs_open_vote_that_outlasts_objection_period(sc
         confirm(scenario, correction, colleague)
 
 
+@pytest.mark.variation
 def test_correction_updates_working_copy_only_if_unedited(scenario):
     scenario.open()
     colleague = add_second_staff_user(scenario)
@@ -259,6 +269,7 @@ def test_correction_updates_working_copy_only_if_unedited(scenario):
     assert after["en"].text.strip() == changed.strip()
 
 
+@pytest.mark.variation
 def test_correction_emails_go_to_members_that_answered_with_their_status(corrected):
     submit_objection(corrected, 0)
     table = db.Base.metadata.tables["message"]
@@ -314,6 +325,7 @@ def test_concurrent_confirmations_and_signoffs_apply_correction_once(scenario):
     )
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_correction_locks_the_campaign_first(scenario):
     scenario.open()

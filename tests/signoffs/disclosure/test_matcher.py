@@ -160,6 +160,7 @@ def test_mention_has_the_registered_spelling_and_a_short_passage():
     assert len(mention.passage) < 200
 
 
+@pytest.mark.variation
 def test_longest_letter_is_searched_for_many_titles_with_linear_work():
     with count_calls() as calls:
         matcher = Matcher(titles=(f"The Voyage {n}" for n in range(10_000)))

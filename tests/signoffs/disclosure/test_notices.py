@@ -72,6 +72,7 @@ def test_long_works_list_is_searched_through_title_index(campaign, monkeypatch):
     assert (len(candidates), unindexed) == (22, notice)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("named", "required"), [([], []), ([1], [1]), ([0, 2], [0, 2]), ([0, 1, 2], [])])
 def test_member_is_notified_if_rule_requires_its_approval_specifically(scenario, named, required):
     scenario.open("2")

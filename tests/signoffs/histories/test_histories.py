@@ -25,7 +25,7 @@ from tests.signoffs.histories.strategies import FULL_APPROVAL, SIMPLE
 from tests.signoffs.histories.vote import AnswerContent
 from tests.support.tiers import SOAK
 
-pytestmark = pytest.mark.undisturbed
+pytestmark = [pytest.mark.variation, pytest.mark.undisturbed]
 
 HISTORIES_PER_SEED = 9
 """With ten or more, Hypothesis starts with short histories and later mutates earlier ones."""

@@ -65,6 +65,7 @@ def count_rows(model):
         return session.scalar(sa.select(sa.func.count()).select_from(model))
 
 
+@pytest.mark.variation
 def test_offline_answer_counts_only_after_second_person_confirms(voting):
     entry = record_answer(voting)
     assert (entry.state, get_current_signoffs(voting)) == ("waiting", {})
@@ -94,12 +95,14 @@ def test_offline_answer_counts_only_after_second_person_confirms(voting):
     assert len(emails) == 1
 
 
+@pytest.mark.variation
 def test_direct_signoff_is_not_marked_as_recorded_by_staff(voting):
     receipt = voting.sign(1)
     assert "recorded" not in receipt.document["act"]
     assert receipt.signoff.recorded is None
 
 
+@pytest.mark.variation
 def test_recording_and_confirming_offline_answer_are_idempotent(voting):
     key = new_id()
     entry = record_answer(voting, key=key)
@@ -109,6 +112,7 @@ def test_recording_and_confirming_offline_answer_are_idempotent(voting):
     assert count_rows(Signoff) == 1
 
 
+@pytest.mark.variation
 def test_concurrent_recording_and_confirming_create_one_signoff(voting):
     """Without the lock on the round, each confirmation would find the answer still pending."""
     key = new_id()
@@ -121,6 +125,7 @@ def test_concurrent_recording_and_confirming_create_one_signoff(voting):
     assert len(list_emails("signoffs/recorded")) == 1
 
 
+@pytest.mark.variation
 def test_direct_answer_wins_over_concurrent_offline_confirmation(voting):
     entry = record_answer(voting)
     run_concurrently(
@@ -130,6 +135,7 @@ def test_direct_answer_wins_over_concurrent_offline_confirmation(voting):
     assert (signoff.decision, signoff.recorded) == ("decline", None)
 
 
+@pytest.mark.variation
 def test_recorder_cannot_confirm_own_offline_entry(voting):
     entry = record_answer(voting)
     recorder = replace(voting.at(voting.staff, LATER), person_name="First")
@@ -142,6 +148,7 @@ def test_recorder_cannot_confirm_own_offline_entry(voting):
     assert get_current_signoffs(voting) == {}
 
 
+@pytest.mark.variation
 def test_staff_cannot_handle_offline_answer_of_own_company_or_given_by_themselves(voting):
     entry = record_answer(voting)
     dual_user = add_user("Both")
@@ -154,6 +161,7 @@ def test_staff_cannot_handle_offline_answer_of_own_company_or_given_by_themselve
         confirm(voting, entry, add_user("hanako yamada"))
 
 
+@pytest.mark.variation
 def test_offline_answer_needs_staff_role_to_record_and_step_up_to_confirm(voting):
     entry = record_answer(voting)
     with pytest.raises(StepUpRequiredError):
@@ -168,6 +176,7 @@ def test_offline_answer_needs_staff_role_to_record_and_step_up_to_confirm(voting
         record_answer(voting, act=voting.signatories[voting.member_ids[0]])
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("field", ["revision", "submission", "consents", "frame"])
 def test_recording_offline_answer_with_stale_digest_is_rejected(voting, field):
     wrong = replace(voting.shown(voting.member_ids[0]), **{field: "sha256:" + "0" * 64})
@@ -175,6 +184,7 @@ def test_recording_offline_answer_with_stale_digest_is_rejected(voting, field):
         record_answer(voting, shown=wrong)
 
 
+@pytest.mark.variation
 def test_confirming_offline_answer_after_works_list_changed_is_rejected(voting):
     entry = record_answer(voting)
     voting.submissions[voting.member_ids[0]] = make_submission(7)
@@ -183,6 +193,7 @@ def test_confirming_offline_answer_after_works_list_changed_is_rejected(voting):
     assert get_current_signoffs(voting) == {}
 
 
+@pytest.mark.variation
 def test_offline_answer_cannot_replace_direct_answer(voting):
     entry = record_answer(voting)
     voting.sign(0, "decline", reason="No.", at=LATER)
@@ -204,6 +215,7 @@ def test_offline_answer_older_than_latest_answer_is_rejected(voting):
         record_answer(voting, decision="decline", reason="No.")
 
 
+@pytest.mark.variation
 def test_company_overrides_offline_answer_by_answering_or_withdrawing(voting):
     confirm(voting, record_answer(voting))
     direct = voting.sign(0, "decline", reason="We never said so.", at=LATER)
@@ -258,12 +270,14 @@ def test_incomplete_invalid_or_duplicate_offline_answer_is_rejected(voting):
         record_answer(voting)
 
 
+@pytest.mark.variation
 def test_offline_answer_for_member_not_on_roll_is_rejected(voting):
     voting.member_ids.append(new_id())
     with pytest.raises(NotFound, match="not asked to sign this letter"):
         record_answer(voting, 3)
 
 
+@pytest.mark.variation
 def test_offline_answer_cannot_be_confirmed_after_vote_is_cancelled(voting):
     entry = record_answer(voting)
     db.run(signoffs.cancel_round, voting.staff, round_id=voting.round.id, reason="x")
@@ -291,6 +305,7 @@ def test_offline_evidence_is_readable_only_by_own_company_after_confirmation(vot
     assert db.read(list_offline_answers, voting.officers[0], round_id=voting.round.id) == ()
 
 
+@pytest.mark.variation
 def test_offline_answer_is_emailed_to_contact_address_if_company_has_no_users(voting):
     entry = record_answer(voting)
     seat = db.read(lambda s, _a: members.list_active_seats(s, voting.member_ids[0]), voting.staff)[0]
@@ -299,6 +314,7 @@ def test_offline_answer_is_emailed_to_contact_address_if_company_has_no_users(vo
     assert [email.recipient for email in list_emails("signoffs/recorded")] == ["legal0@example.example"]
 
 
+@pytest.mark.variation
 def test_offline_answer_stores_given_consents(voting):
     signoff = confirm(voting, record_answer(voting, consents=CONSENTS)).signoff
     assert signoff.consents.as_json() == CONSENTS
@@ -317,6 +333,7 @@ def test_offline_approval_of_joint_issuer_needs_public_name_and_prints_its_signe
     assert db.fetch(list_entries, scenario.round, signoff.at)[0].signer["name"] == "Hanako Yamada"
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("decision", ["approve", "abstain"])
 def test_notice_names_the_added_list_that_went_with_a_signature(voting, decision):
     scope = {"campaign_id": voting.campaign_id, "member_id": voting.member_ids[0]}
@@ -326,6 +343,7 @@ def test_notice_names_the_added_list_that_went_with_a_signature(voting, decision
     assert ("(2 works)" in " ".join(read_emails("signoffs/recorded")[0].split())) == (decision == "approve")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("title", "with_list", "count"), [("Sun", False, 1), ("Moon", False, 0), ("Moon", None, 1)]
 )

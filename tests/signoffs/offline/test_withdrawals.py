@@ -55,6 +55,7 @@ def test_offline_withdrawal_after_closing_blocks_issue_until_confirmed(voting):
         record_withdrawal(voting, 1)
 
 
+@pytest.mark.variation
 def test_offline_withdrawal_of_direct_approval_can_break_quorum(voting):
     voting.carry(0, 1)
     confirm(voting, record_withdrawal(voting))
@@ -75,6 +76,7 @@ def test_returned_offline_withdrawal_no_longer_blocks_issue(voting):
     assert len(voting.freeze().signoffs) == 3
 
 
+@pytest.mark.variation
 def test_later_approval_overrides_offline_withdrawal(voting):
     voting.sign(0)
     entry = record_withdrawal(voting)
@@ -88,6 +90,7 @@ def test_later_approval_overrides_offline_withdrawal(voting):
     assert len(voting.freeze().signoffs) == 3
 
 
+@pytest.mark.variation
 def test_offline_withdrawal_dated_in_minute_of_approval_is_accepted(voting):
     voting.sign(0, at=LATER + timedelta(seconds=10))
     act = replace(voting.staff, at=LATER + timedelta(seconds=50))

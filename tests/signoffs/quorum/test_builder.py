@@ -37,6 +37,7 @@ def unwrap_single_groups(condition):
     return parts[0] if len(parts) == 1 else {**condition, "of": parts}
 
 
+@pytest.mark.variation
 @settings(max_examples=sample_size(300))
 @given(RULES)
 def test_every_rule_round_trips_through_builder_form(rule):

@@ -86,6 +86,7 @@ RULES = st.tuples(
 # --- Properties ---
 
 
+@pytest.mark.variation
 @settings(max_examples=sample_size(1500))
 @given(RULES, ROLLS)
 def test_quorum_evaluation_matches_brute_force_evaluator(rule, case):
@@ -93,6 +94,7 @@ def test_quorum_evaluation_matches_brute_force_evaluator(rule, case):
     assert evaluate_quorum(rule, roll, votes).reached == evaluate_by_brute_force(rule, roll, votes)
 
 
+@pytest.mark.variation
 @settings(max_examples=sample_size(400))
 @given(RULES, ROLLS, st.randoms(use_true_random=False))
 def test_verdict_is_independent_of_roll_and_vote_order(rule, case, rng):
@@ -104,6 +106,7 @@ def test_verdict_is_independent_of_roll_and_vote_order(rule, case, rng):
     assert (original.reached, original.tally) == (reordered.reached, reordered.tally)
 
 
+@pytest.mark.variation
 @settings(max_examples=sample_size(600))
 @given(RULES, ROLLS, st.data())
 def test_additional_approval_never_breaks_quorum(rule, case, data):
@@ -115,6 +118,7 @@ def test_additional_approval_never_breaks_quorum(rule, case, data):
     assert evaluate_quorum(rule, roll, more).reached or not evaluate_quorum(rule, roll, votes).reached
 
 
+@pytest.mark.variation
 @settings(max_examples=sample_size(600))
 @given(RULES, ROLLS, st.data())
 def test_withdrawing_approval_never_creates_quorum(rule, case, data):
@@ -128,6 +132,7 @@ def test_withdrawing_approval_never_creates_quorum(rule, case, data):
     assert evaluate_quorum(rule, roll, votes).reached or not evaluate_quorum(rule, roll, less).reached
 
 
+@pytest.mark.variation
 @settings(max_examples=sample_size(400))
 @given(RULES, ROLLS)
 def test_verdict_lists_missing_conditions_only_if_quorum_is_not_reached(rule, case):
@@ -142,6 +147,7 @@ def test_verdict_lists_missing_conditions_only_if_quorum_is_not_reached(rule, ca
         assert sentence.render("ja")
 
 
+@pytest.mark.variation
 @settings(max_examples=sample_size(300))
 @given(
     st.tuples(SHARES, st.sampled_from(["at_least", "more_than"]), st.sampled_from(["roll", "answered"])),
@@ -175,6 +181,7 @@ def test_reported_missing_approvals_are_minimum_needed(share, reservations, case
     assert missing.n == least, (str(missing), least)
 
 
+@pytest.mark.variation
 @given(RULES)
 def test_parsing_rule_is_idempotent(rule):
     assert parse_rule(rule) == rule

@@ -42,6 +42,7 @@ def compare_evaluators(seed, times):
     return reached
 
 
+@pytest.mark.variation
 @pytest.mark.slow
 def test_evaluator_brute_force_and_rule_description_agree_on_random_rules():
     """100,000 rules in the soak."""

@@ -3,12 +3,16 @@
 import email
 import email.policy
 
+import pytest
+
 from portal import db
 from portal.audit import log
 from portal.audit.signed_note import verify_checkpoint
 from portal.notifications import delivery
 from portal.signoffs.receipts.document import SIGNOFF_LOG_KIND
 from tests.application.small_app import small_app
+
+pytestmark = pytest.mark.variation
 
 
 def test_emailed_receipt_includes_checkpoint_covering_signoff(tmp_path, database, make_scenario):

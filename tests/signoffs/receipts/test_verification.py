@@ -37,6 +37,7 @@ def logged_signoff(scenario, key):
     return signatory, receipt
 
 
+@pytest.mark.variation
 def test_receipt_proof_verifies_offline_and_log_entry_reveals_nothing(scenario, key, logged_signoff):
     signatory, receipt = logged_signoff
     proof = json.loads(json.dumps(get_proof(scenario, signatory, receipt.signoff.id, key)))
@@ -48,6 +49,7 @@ def test_receipt_proof_verifies_offline_and_log_entry_reveals_nothing(scenario, 
         assert secret not in entry.decode()
 
 
+@pytest.mark.variation
 def test_receipt_proof_is_not_available_to_another_member(scenario, key, logged_signoff):
     _signatory, receipt = logged_signoff
     with pytest.raises(NotFound):
@@ -55,6 +57,7 @@ def test_receipt_proof_is_not_available_to_another_member(scenario, key, logged_
     assert get_proof(scenario, scenario.staff, receipt.signoff.id, key)
 
 
+@pytest.mark.variation
 def test_tampered_or_malformed_receipt_proof_fails_verification(scenario, key, logged_signoff, tmp_path):
     signatory, receipt = logged_signoff
     good = get_proof(scenario, signatory, receipt.signoff.id, key)

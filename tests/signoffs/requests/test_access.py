@@ -53,6 +53,7 @@ def asks_to_sign_in(response):
     return response.status_code == 303 and response.location.startswith("/sign-in")
 
 
+@pytest.mark.variation
 def test_evidence_describes_requested_signers_authority_as_declared_not_verified(app, vote):
     act = get_signer_actor(app, vote, send_request(vote))
     with pytest.raises(ValidationError):
@@ -105,6 +106,7 @@ def test_code_session_is_anonymous_outside_endpoint_allowlist(app, vote):
         assert asks_to_sign_in(client.get(path)), path
 
 
+@pytest.mark.variation
 def test_code_session_cannot_access_other_campaign_or_company(app, vote):
     other_receipt = db.run(
         signoffs.submit_signoff,
@@ -126,6 +128,7 @@ def test_code_session_cannot_access_other_campaign_or_company(app, vote):
     assert list(db.read(requests.list_requests, act, round_id=vote.round.id)) == vote.member_ids[:1]
 
 
+@pytest.mark.variation
 def test_code_session_cannot_see_task_of_another_campaign(app, vote):
     act = get_signer_actor(app, vote, send_request(vote))
     columns = {"person_id": act.person_id, "member_id": act.member_id, "title": msg("Letter").as_json()}
@@ -135,6 +138,7 @@ def test_code_session_cannot_see_task_of_another_campaign(app, vote):
     assert db.read(tasks.list_unseen_tasks, act) == ()
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("change", ["revoke", "second factor"])
 def test_code_session_ends_on_revocation_or_second_factor_enrolment(app, vote, change):
     session_grant = start_code_session(send_request(vote))
@@ -145,6 +149,7 @@ def test_code_session_ends_on_revocation_or_second_factor_enrolment(app, vote, c
     assert asks_to_sign_in(client_with(app, session_grant).get(f"/rounds/{vote.round.id}/sign"))
 
 
+@pytest.mark.variation
 def test_revoking_request_rejects_answer_in_flight(app, vote):
     act = get_signer_actor(app, vote, send_request(vote))
     db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
@@ -153,6 +158,7 @@ def test_revoking_request_rejects_answer_in_flight(app, vote):
         db.run(signoffs.submit_signoff, act, **answer(vote))
 
 
+@pytest.mark.variation
 def test_code_session_actor_cannot_sign_in_new_round(app, vote):
     act = get_signer_actor(app, vote, send_request(vote))
     db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
@@ -161,6 +167,7 @@ def test_code_session_actor_cannot_sign_in_new_round(app, vote):
         db.run(signoffs.submit_signoff, act, **answer(open_vote(vote)))
 
 
+@pytest.mark.variation
 def test_works_delegate_cannot_sign_and_loses_access_when_signer_is_replaced(app, vote):
     token = send_request(
         vote,
@@ -181,12 +188,14 @@ def test_works_delegate_cannot_sign_and_loses_access_when_signer_is_replaced(app
         start_code_session(token)
 
 
+@pytest.mark.variation
 def test_evidence_records_that_signer_forwarded_request(app, vote):
     token = send_request(vote, "chief@company.example", act=get_signer_actor(app, vote, send_request(vote)))
     request = sign(vote, get_signer_actor(app, vote, token)).document["act"]["evidence"]["signature_request"]
     assert (request["sent_by"], request["sent_by_staff"]) == ("Kana Mori", False)
 
 
+@pytest.mark.variation
 def test_delegation_is_rate_limited(app, vote):
     act = get_signer_actor(app, vote, send_request(vote))
     for _ in range(5):
@@ -221,6 +230,7 @@ def test_code_user_gets_password_by_invitation_but_not_by_reset(app, vote):
         invite_and_accept(1)
 
 
+@pytest.mark.variation
 def test_invitation_cannot_take_over_passwordless_account_with_seat(vote):
     seat = db.read(lambda s, _act: members.list_active_seats(s, vote.member_ids[1]), vote.staff)[0]
     invitee = {"email": seat.email, "name": "Kana Mori", "roles": [Role.viewer]}
@@ -230,6 +240,7 @@ def test_invitation_cannot_take_over_passwordless_account_with_seat(vote):
         db.run(members.accept_invitation, anonymous_actor(), token=token, password=PASSWORD)
 
 
+@pytest.mark.variation
 def test_password_session_gets_signer_role_only_for_requested_email_address(app, vote):
     token = send_request(vote)
     for email, expected in ((EMAIL, {Role.signatory}), ("forwarded@company.example", set())):
@@ -253,6 +264,7 @@ def test_stale_code_session_needs_new_code_to_withdraw(app, vote):
     assert submit(client, path, **fields, code=read_secret("signoffs/code")["code"]).status_code == 303
 
 
+@pytest.mark.variation
 def test_forwarded_link_reveals_no_private_data_and_grants_no_access(app, vote):
     token = send_request(vote)
     signoff_id = sign(vote, get_signer_actor(app, vote, token)).signoff.id
@@ -284,6 +296,7 @@ def test_staff_user_signing_for_company_regains_staff_seat_on_other_pages(app, v
     assert client.get(page).status_code == 404
 
 
+@pytest.mark.variation
 def test_signed_list_stays_locked_during_an_objection_period(app, vote):
     sign(vote, get_signer_actor(app, vote, send_request(vote)))
     token = send_request(vote, "works@company.example", use_case=requests.request_works)

@@ -23,6 +23,8 @@ from tests.support.audit.contents import read_emails
 from tests.support.audit.readers import run_worker
 from tests.support.queued_mail import list_mail
 
+pytestmark = pytest.mark.variation
+
 
 def deliver(app):
     run_worker(app)

@@ -40,6 +40,7 @@ def find_proof(app, scenario, permission=Permission.signoff_place, minutes=1, pa
         return hooks.find_recent_step_up(token, permission, "about", anonymous_actor(minutes=minutes))
 
 
+@pytest.mark.variation
 def test_assurance_defaults_to_strict(app, draft):
     configure(assurance=None)  # As in an installation that never chose a level.
     draft.open(deadline=anonymous_actor(days=3).at)
@@ -49,6 +50,7 @@ def test_assurance_defaults_to_strict(app, draft):
     assert find_proof(app, draft, path="/members") is None
 
 
+@pytest.mark.variation
 def test_strict_campaign_overrides_standard_installation(app, draft):
     campaign = db.read(campaigns.get_campaign, draft.staff, draft.campaign_id)
     fields = {name: getattr(campaign, name) for name in ("title", "addressee", "summary", "order_rule")}
@@ -58,12 +60,14 @@ def test_strict_campaign_overrides_standard_installation(app, draft):
     assert find_proof(app, draft, path="/members") is not None
 
 
+@pytest.mark.variation
 def test_assurance_level_is_frozen_when_round_opens(app, draft):
     open_vote(draft, "strict")
     configure(assurance="standard")
     assert find_proof(app, draft) is None
 
 
+@pytest.mark.variation
 def test_sign_in_replaces_step_up_for_15_minutes_at_standard(app, vote):
     assert find_proof(app, vote, minutes=14).from_sign_in
     assert find_proof(app, vote, minutes=16) is None
@@ -81,15 +85,18 @@ def test_evidence_omits_step_up_when_recent_sign_in_was_used(vote):
     assert "authority_verified_by" not in printed
 
 
+@pytest.mark.variation
 def test_staff_need_a_second_factor_at_standard(app, vote):
     grant = db.run(identity.open_session, anonymous_actor(), person_id=vote.staff.person_id, factors=[])
     assert client_with(app, grant).get("/members").location.startswith("/account/second-factor")
 
 
+@pytest.mark.variation
 def test_sole_staff_user_confirms_own_correction_at_standard(vote):
     assert corrections.confirm(vote, corrections.propose(vote), vote.staff).number == 1
 
 
+@pytest.mark.variation
 def test_second_person_is_needed_at_strict_or_when_colleague_exists(vote):
     def needs_two(frame):
         return db.read(needs_second_person, vote.staff, frame=frame, permission=Permission.answer_confirm)
@@ -103,6 +110,7 @@ def test_second_person_is_needed_at_strict_or_when_colleague_exists(vote):
         corrections.confirm(vote, corrections.propose(vote), vote.staff)
 
 
+@pytest.mark.variation
 def test_signature_request_at_strict_is_invitation_with_step_up_and_enrolment(app, draft):
     vote = open_vote(draft, "strict")
     with pytest.raises(StepUpRequiredError):
@@ -117,12 +125,14 @@ def test_signature_request_at_strict_is_invitation_with_step_up_and_enrolment(ap
     assert client.get(f"/sign/{token}", follow_redirects=True).request.path == "/account/second-factor"
 
 
+@pytest.mark.variation
 def test_revoking_a_strict_request_revokes_its_invitation(draft):
     token = send_request(open_vote(draft, "strict"))
     manage(draft, requests.revoke_request)
     assert db.read(members.read_invitation, anonymous_actor(), token=token).state == "revoked"
 
 
+@pytest.mark.variation
 def test_step_up_accepts_correct_password_despite_wrong_code(vote):
     person = create_account()
     ensure_authenticator(person.id)
@@ -134,5 +144,6 @@ def test_step_up_accepts_correct_password_despite_wrong_code(vote):
     assert [factor.kind for factor in proof.factors] == ["password"]
 
 
+@pytest.mark.variation
 def test_header_sign_in_link_keeps_next_parameter(app):
     assert 'href="/sign-in?next=/members"' in app.test_client().get("/sign-in?next=/members").text

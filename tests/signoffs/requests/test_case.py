@@ -226,6 +226,7 @@ def merge(scenario, twin, kept):
     db.run(member_merge.merge_members, scenario.staff, shown=shown, **ids)
 
 
+@pytest.mark.variation
 def test_link_shows_its_own_signature_after_two_signatories_merge(issued):
     merge(issued.scenario, 0, 1)
     client = client_with(issued.app, start_code_session(issued.token))
@@ -233,6 +234,7 @@ def test_link_shows_its_own_signature_after_two_signatories_merge(issued):
     assert page.partition("name in the letter")[2].partition("Company ")[2].startswith("0, Inc.")
 
 
+@pytest.mark.variation
 def test_merged_company_can_read_the_status_of_its_corrected_answer(issued):
     scenario = issued.scenario
     merge(scenario, 0, 2)

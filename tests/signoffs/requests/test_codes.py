@@ -57,6 +57,7 @@ def dump_database():
     return db.read(dump, anonymous_actor())
 
 
+@pytest.mark.variation
 def test_opening_link_writes_nothing_and_masks_email_address(vote):
     token = send_request(vote)
     before = dump_database()
@@ -70,6 +71,7 @@ def test_opening_link_writes_nothing_and_masks_email_address(vote):
     assert EMAIL not in repr(link)
 
 
+@pytest.mark.variation
 def test_sending_code_stays_within_sql_statement_budget(vote):
     token = send_request(vote)
     with count_queries() as counts:
@@ -77,6 +79,7 @@ def test_sending_code_stays_within_sql_statement_budget(vote):
     assert counts.statements <= 19
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("6.5.2")
 def test_links_and_codes_are_stored_hashed(vote):
     token = send_request(vote)
@@ -86,6 +89,7 @@ def test_links_and_codes_are_stored_hashed(vote):
     assert sha256(code.encode()).hexdigest() not in stored
 
 
+@pytest.mark.variation
 def test_personal_link_expires_30_days_after_deadline(vote):
     token = send_request(vote)
     assert open_link(token, days=32)
@@ -93,6 +97,7 @@ def test_personal_link_expires_30_days_after_deadline(vote):
         open_link(token, days=34)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("change", ["revoke", "resend", "replace", "erase"])
 def test_revoked_link_and_its_code_are_rejected(vote, change):
     token = send_request(vote)
@@ -110,6 +115,7 @@ def test_revoked_link_and_its_code_are_rejected(vote, change):
             attempt()
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_reminder_adds_link_and_earlier_link_stays_valid(vote):
     first = send_request(vote)
@@ -118,6 +124,7 @@ def test_reminder_adds_link_and_earlier_link_stays_valid(vote):
     assert open_link(first).id == open_link(latest_token()).id
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("6.5.1", "6.6.2")
 @pytest.mark.both_databases
 def test_emailed_code_is_single_use_short_lived_and_bound_to_link(vote):
@@ -137,6 +144,7 @@ def test_emailed_code_is_single_use_short_lived_and_bound_to_link(vote):
         use_code(token, code)
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 @pytest.mark.parametrize("used", [1, 3])
 def test_fourth_code_ends_the_oldest_and_using_one_ends_all(vote, distinct_codes, used):
@@ -151,6 +159,7 @@ def test_fourth_code_ends_the_oldest_and_using_one_ends_all(vote, distinct_codes
             use_code(token, code, minutes=8)
 
 
+@pytest.mark.variation
 def test_new_code_does_not_extend_an_earlier_one(vote, distinct_codes):
     token = send_request(vote)
     first, second = get_code(token), get_code(token, minutes=9)
@@ -159,6 +168,7 @@ def test_new_code_does_not_extend_an_earlier_one(vote, distinct_codes):
     assert use_code(token, second, minutes=11)
 
 
+@pytest.mark.variation
 def test_clearing_the_latest_code_ends_earlier_ones_for_good(vote, distinct_codes):
     token = send_request(vote)
     first, _second = get_code(token), get_code(token)
@@ -171,6 +181,7 @@ def test_clearing_the_latest_code_ends_earlier_ones_for_good(vote, distinct_code
         use_code(token, first)
 
 
+@pytest.mark.variation
 def test_code_stored_by_version_0_5_works_after_another_is_sent(vote):
     token, key = send_request(vote), get_current_secret(mailer.get_mailer().secret_key).encode()
     stored = hmac.new(key, f"rensho/email-code/1\n{open_link(token).id}\n123456".encode(), "sha256")
@@ -182,6 +193,7 @@ def test_code_stored_by_version_0_5_works_after_another_is_sent(vote):
     assert use_code(token, "123456")
 
 
+@pytest.mark.variation
 def test_new_code_does_not_reset_wrong_guesses(vote, monkeypatch):
     monkeypatch.setattr(codes, "MAX_WRONG_CODES", 2)
     token, sent = send_request(vote), []
@@ -194,6 +206,7 @@ def test_new_code_does_not_reset_wrong_guesses(vote, monkeypatch):
             use_code(token, code)
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("6.6.3")
 @pytest.mark.both_databases
 def test_code_guesses_are_rate_limited(vote):
@@ -206,6 +219,7 @@ def test_code_guesses_are_rate_limited(vote):
         codes.open_code_session(act, token=token, code=code)
 
 
+@pytest.mark.variation
 def test_guesses_from_one_network_are_counted_across_links(vote, monkeypatch):
     buckets = [replace(bucket, free=1) for bucket in rate_limits.LIMITS["code-guess"]]
     monkeypatch.setitem(rate_limits.LIMITS, "code-guess", buckets)
@@ -262,12 +276,14 @@ def test_emailed_code_is_rejected_if_account_needs_stronger_sign_in_or_is_disabl
             attempt()
 
 
+@pytest.mark.variation
 def test_emailed_code_is_unavailable_at_strict(draft):
     token = send_request(open_vote(draft, "strict"))
     with pytest.raises(Forbidden):
         get_code(token)
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_round_recipients_include_requested_signer_but_not_works_delegate(vote):
     send_request(vote)

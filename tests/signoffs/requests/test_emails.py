@@ -1,11 +1,14 @@
 """Emails about a round reach a requested signer who has no account."""
 
+import pytest
 import sqlalchemy as sa
 
 from portal import db
 from portal.notifications import delivery, mailer
 from portal.notifications.models import Message
 from tests.signoffs.requests.helpers import EMAIL, anonymous_actor, open_vote, send_request
+
+pytestmark = pytest.mark.variation
 
 
 def render_for_signer(template):

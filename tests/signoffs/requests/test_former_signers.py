@@ -99,6 +99,7 @@ def test_replaced_account_holder_cannot_act_until_appointed_again(draft, assuran
     vote.withdraw(0)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("address", [EMAIL, "moved@company.example"])
 def test_user_invited_only_to_sign_is_removed_when_replaced(draft, address):
     vote = open_vote(draft, "strict")
@@ -111,6 +112,7 @@ def test_user_invited_only_to_sign_is_removed_when_replaced(draft, address):
     assert db.fetch(signers.list_removed_users, {vote.member_ids[0]: address}) == [address]
 
 
+@pytest.mark.variation
 def test_request_to_user_with_revoked_authority_names_the_cause(draft):
     vote = open_vote(draft, "strict")
     seat = find_seat(vote, enrol(vote))
@@ -157,6 +159,7 @@ def test_removed_user_loses_links_and_emails(app, draft, depart):
     assert f"/signers/{seat.member_id}" in status.text
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("is_signer", [True, False])
 def test_removal_at_standard_assurance_ends_only_the_users_own_request(app, draft, is_signer):
     vote = open_vote(draft)
@@ -166,6 +169,7 @@ def test_removal_at_standard_assurance_ends_only_the_users_own_request(app, draf
     assert bool(db.fetch(get_current_signers, None)) != is_signer
 
 
+@pytest.mark.variation
 def test_successor_without_authority_is_told_what_to_do(app, draft):
     vote = open_vote(draft, "strict")
     page = client_for(app, hand_to_successor(vote, find_seat(vote, enrol(vote)))).get("/")
@@ -173,6 +177,7 @@ def test_successor_without_authority_is_told_what_to_do(app, draft):
     assert "verify your signing authority" in page.text
 
 
+@pytest.mark.variation
 def test_replaced_user_stays_until_replaced_in_every_case(draft):
     vote = open_vote(draft, "strict")
     person_id = enrol(vote)

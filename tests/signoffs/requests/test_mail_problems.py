@@ -50,6 +50,7 @@ def test_code_pages_report_a_pause_for_every_address(vote, post):
         assert "have sent" not in page
 
 
+@pytest.mark.variation
 def test_step_up_reports_a_pause(app, vote):
     token = send_request(vote)
     sign(vote, get_signer_actor(app, vote, token))
@@ -61,6 +62,7 @@ def test_step_up_reports_a_pause(app, vote):
     )
 
 
+@pytest.mark.variation
 def test_status_names_the_mailbox_that_returned_a_request(app, vote):
     send_request(vote)
     update_messages(state="sent", secret=None, last_error="kim@company.example (550)")

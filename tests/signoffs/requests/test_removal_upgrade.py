@@ -23,6 +23,8 @@ from tests.signoffs.requests.helpers import PASSWORD, anonymous_actor, open_vote
 from tests.signoffs.scenario import start_of_minute
 from tests.support.scenario_snapshots import run_or_restore
 
+pytestmark = pytest.mark.variation
+
 
 def upgrade():
     def run(session, _act):

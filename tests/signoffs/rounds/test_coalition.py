@@ -166,6 +166,7 @@ def preview_paragraph(scenario, act, language="en"):
     return db.read(preview_coalition_paragraph, act, view=scenario.now(), languages=("en", "ja"))[language]
 
 
+@pytest.mark.variation
 def test_round_freezes_coalition_examples_and_preview_warns_of_unknown_ones(voting):
     from portal.signoffs import service as signoffs
     from tests.signoffs.scenario import DEADLINE
@@ -182,6 +183,7 @@ def test_round_freezes_coalition_examples_and_preview_warns_of_unknown_ones(voti
     assert frozen["flagships"][1]["works"] == [{"title": "作品1", "titles": {}}]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("visibility", ["nothing", "counts", "names"])
 def test_coalition_preview_for_member_respects_vote_visibility(voting, visibility):
     from portal.signoffs.models import Visibility
@@ -196,6 +198,7 @@ def test_coalition_preview_for_member_respects_vote_visibility(voting, visibilit
     assert ("in animation" in text) == (visibility == "names")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("naming", ["addressee", "unnamed"])
 def test_coalition_preview_for_member_omits_members_not_named_publicly(voting, naming):
     voting.open(visibility="names")
@@ -205,6 +208,7 @@ def test_coalition_preview_for_member_omits_members_not_named_publicly(voting, n
     assert voting.names[1] not in text
 
 
+@pytest.mark.variation
 def test_receipt_omits_other_members_coalition_examples(voting):
     voting.open()
     receipt = voting.sign(0)
@@ -243,6 +247,7 @@ def test_coalition_preview_for_staff_matches_addressee_edition(voting):
     assert voting.names[0] not in text
 
 
+@pytest.mark.variation
 def test_coalition_preview_excludes_approval_held_by_reservation(voting):
     voting.open({"condition": {"kind": "share", "at_least": "2/3"}, "reservations": "hold"})
     voting.sign(0)
@@ -252,6 +257,7 @@ def test_coalition_preview_excludes_approval_held_by_reservation(voting):
     assert voting.names[1] not in text
 
 
+@pytest.mark.variation
 def test_coalition_preview_does_not_name_or_count_a_reader_that_declined(voting):
     voting.open(visibility="counts")
     voting.sign(1)

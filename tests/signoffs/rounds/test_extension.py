@@ -53,6 +53,7 @@ def column(sql):
         return list(session.scalars(sa.text(sql)))
 
 
+@pytest.mark.variation
 def test_extending_deadline_is_logged_and_emailed_to_those_yet_to_answer(scenario):
     scenario.open()
     scenario.sign(0)
@@ -70,6 +71,7 @@ def test_extending_deadline_is_logged_and_emailed_to_those_yet_to_answer(scenari
     scenario.sign(1, at=DEADLINE + timedelta(days=1))  # After the original deadline.
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("offset", [timedelta(), timedelta(minutes=1), timedelta(days=3)])
 def test_deadline_cannot_be_moved_earlier_or_left_unchanged(scenario, offset):
     scenario.open()
@@ -79,6 +81,7 @@ def test_deadline_cannot_be_moved_earlier_or_left_unchanged(scenario, offset):
     assert list_extensions(scenario) == ()
 
 
+@pytest.mark.variation
 def test_database_constraint_rejects_earlier_deadline(scenario):
     scenario.open()
     row = DeadlineChange(
@@ -103,6 +106,7 @@ def test_extending_deadline_needs_reason_and_case_manager_role(scenario):
         extend(scenario)
 
 
+@pytest.mark.variation
 def test_extending_from_stale_deadline_is_rejected(scenario):
     scenario.open()
     extend(scenario)
@@ -111,6 +115,7 @@ def test_extending_from_stale_deadline_is_rejected(scenario):
     assert len(list_extensions(scenario)) == 1
 
 
+@pytest.mark.variation
 def test_expired_vote_cannot_be_extended(scenario):
     scenario.open()
     with pytest.raises(Conflict):
@@ -121,6 +126,7 @@ def test_expired_vote_cannot_be_extended(scenario):
         extend(scenario)
 
 
+@pytest.mark.variation
 def test_vote_on_superseded_revision_cannot_be_extended(scenario):
     scenario.open()
     publish_new_revision(scenario)
@@ -128,6 +134,7 @@ def test_vote_on_superseded_revision_cannot_be_extended(scenario):
         extend(scenario)
 
 
+@pytest.mark.variation
 def test_concurrent_close_and_extension_have_one_consistent_outcome(scenario):
     for _ in range(4):
         scenario.open()

@@ -11,7 +11,7 @@ from tests.support.queued_mail import list_mail
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.round_progress import MAJORITY_OF_ANSWERS, run_worker
 
-pytestmark = pytest.mark.both_databases
+pytestmark = [pytest.mark.variation, pytest.mark.both_databases]
 
 site = voting_site.site  # the fixture
 

@@ -37,6 +37,7 @@ def test_member_cannot_leave_while_its_approval_backs_unnumbered_letter(scenario
     assert leave(scenario, 2) == "left"  # The numbered letter no longer changes.
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("outcome", ["refused", "superseded"])
 def test_member_can_leave_after_letter_is_returned_or_superseded(scenario, outcome):
     scenario.open()

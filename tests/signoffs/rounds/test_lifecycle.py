@@ -81,6 +81,7 @@ def test_only_latest_answer_of_company_counts(scenario):
     assert [signoff.sequence for signoff in history] == [1, 2, 3]
 
 
+@pytest.mark.variation
 def test_resubmitted_signoff_returns_same_receipt(scenario):
     scenario.open()
     first = scenario.sign(0, key="the-very-same-form")
@@ -91,6 +92,7 @@ def test_resubmitted_signoff_returns_same_receipt(scenario):
     assert scenario.sign(0, key="the-very-same-form") == first  # even when the vote is over
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("field", ["revision", "submission", "consents"])
 def test_signoff_with_stale_digest_is_rejected(scenario, field):
     scenario.open()
@@ -101,6 +103,7 @@ def test_signoff_with_stale_digest_is_rejected(scenario, field):
         scenario.sign(0, shown=replace(shown, submission=None))
 
 
+@pytest.mark.variation
 def test_signoff_is_rejected_if_works_list_changed_since_display(scenario):
     scenario.open()
     shown = scenario.shown(scenario.member_ids[0])
@@ -111,6 +114,7 @@ def test_signoff_is_rejected_if_works_list_changed_since_display(scenario):
     assert receipt.signoff.works == 7
 
 
+@pytest.mark.variation
 def test_returned_works_list_is_not_bound_to_signoff(scenario):
     scenario.submissions[scenario.member_ids[0]] = make_submission(state="returned")
     scenario.open()
@@ -138,6 +142,7 @@ def test_new_revision_cancels_open_vote(scenario):
     assert ballot.signed_before is not None  # the page shows what changed since then
 
 
+@pytest.mark.variation
 def test_new_revision_after_countersigning_blocks_issue(scenario):
     scenario.open()
     scenario.carry()
@@ -154,6 +159,7 @@ def test_new_revision_after_countersigning_blocks_issue(scenario):
     scenario.open()  # the letter is in drafting, and can be voted on again
 
 
+@pytest.mark.variation
 def test_vote_cannot_open_while_another_is_open_or_carried(scenario):
     scenario.open()
     with pytest.raises(Conflict, match="already out for signature"):
@@ -182,6 +188,7 @@ def test_round_carries_or_lapses_at_deadline_according_to_quorum(scenario):
     assert scenario.now().state is RoundState.carried
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("2.3.1", "2.3.2")
 def test_signoff_at_or_after_deadline_is_rejected(scenario):
     scenario.open()
@@ -192,6 +199,7 @@ def test_signoff_at_or_after_deadline_is_rejected(scenario):
         scenario.sign(1, at=DEADLINE + timedelta(days=1))
 
 
+@pytest.mark.variation
 def test_manual_close_after_deadline_lapses_round_without_quorum(scenario):
     scenario.open("2/3")
     scenario.sign(0)
@@ -199,6 +207,7 @@ def test_manual_close_after_deadline_lapses_round_without_quorum(scenario):
     assert view.state is RoundState.lapsed
 
 
+@pytest.mark.variation
 def test_cancelling_vote_needs_reason_and_blocks_further_actions(scenario):
     scenario.open()
     scenario.sign(0)
@@ -249,6 +258,7 @@ def test_withdrawal_that_breaks_quorum_returns_letter_to_drafting(scenario, coun
     scenario.open("1/3")
 
 
+@pytest.mark.variation
 def test_withdrawal_that_keeps_quorum_preserves_countersignatures(scenario):
     scenario.open("1/3")
     scenario.carry(0, 1)
@@ -258,6 +268,7 @@ def test_withdrawal_that_keeps_quorum_preserves_countersignatures(scenario):
     assert scenario.freeze().tally.approved == 1
 
 
+@pytest.mark.variation
 def test_withdrawal_after_numbering_does_not_change_frozen_tally(scenario):
     """The register records such a withdrawal instead (tests/letters/register/test_withdrawals.py)."""
     scenario.open()
@@ -276,6 +287,7 @@ def test_withdrawal_after_numbering_does_not_change_frozen_tally(scenario):
         )
 
 
+@pytest.mark.variation
 def test_freezing_letter_rechecks_quorum(scenario, monkeypatch):
     scenario.open("2/3")
     scenario.carry(0, 1)
@@ -290,6 +302,7 @@ def test_freezing_letter_rechecks_quorum(scenario, monkeypatch):
 # --- Reservations ---
 
 
+@pytest.mark.variation
 def test_held_reservation_blocks_closing_until_lifted(scenario):
     scenario.open({"condition": {"kind": "share", "at_least": "1"}, "reservations": "hold"})
     scenario.sign(0)
@@ -328,6 +341,7 @@ def test_held_reservation_blocks_closing_until_lifted(scenario):
     assert current[scenario.member_ids[2]].vote_choice is VoteChoice.approve
 
 
+@pytest.mark.variation
 def test_superseded_reservation_cannot_be_lifted(scenario):
     scenario.open()
     receipt = scenario.sign(
@@ -343,6 +357,7 @@ def test_superseded_reservation_cannot_be_lifted(scenario):
 # --- Rejected answers ---
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("decision", "kw", "where"),
     [
@@ -414,6 +429,7 @@ def test_signing_needs_signatory_on_roll_with_recent_step_up(scenario):
         )
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("8.2.3", "15.3.1")
 def test_member_sees_only_own_answers_by_default(scenario):
     scenario.open()
@@ -435,6 +451,7 @@ def test_member_sees_only_own_answers_by_default(scenario):
             db.read(query, outsider, **kw)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("visibility", "tally", "names"), [("counts", True, 0), ("names", True, 1)])
 @pytest.mark.asvs("8.2.3")
 def test_ballot_shows_tally_and_names_according_to_visibility(scenario, visibility, tally, names):
@@ -451,6 +468,7 @@ def test_ballot_shows_tally_and_names_according_to_visibility(scenario, visibili
 # --- Opening ---
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("2.3.1")
 def test_round_cannot_open_with_invalid_terms_or_discarded_letter(scenario):
     for kw, message in [
@@ -470,6 +488,7 @@ def test_round_cannot_open_with_invalid_terms_or_discarded_letter(scenario):
         scenario.open()
 
 
+@pytest.mark.variation
 def test_member_cannot_open_close_cancel_countersign_or_return_round(scenario):
     scenario.open()
     signatory = scenario.signatories[scenario.member_ids[0]]
@@ -494,6 +513,7 @@ def test_member_cannot_open_close_cancel_countersign_or_return_round(scenario):
 # --- Officers ---
 
 
+@pytest.mark.variation
 def test_officer_returns_letter_to_drafting_with_reason(scenario):
     scenario.open()
     scenario.carry()
@@ -533,6 +553,7 @@ def test_countersigning_needs_carried_round_current_digest_and_missing_signature
         scenario.countersign(1)
 
 
+@pytest.mark.variation
 def test_member_cannot_leave_campaign_during_open_vote(scenario):
     scenario.open()
     signatory = replace(
@@ -547,6 +568,7 @@ def test_member_cannot_leave_campaign_during_open_vote(scenario):
 # --- Database constraints ---
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("table", ["signoff", "roll_entry", "revision"])
 @pytest.mark.parametrize("verb", ["UPDATE {} SET {} = {}", "DELETE FROM {}"])
 def test_signoffs_roll_entries_and_revisions_are_append_only(scenario, table, verb):
@@ -557,6 +579,7 @@ def test_signoffs_roll_entries_and_revisions_are_append_only(scenario, table, ve
         session.execute(sa.text(verb.format(table, column, column)))
 
 
+@pytest.mark.variation
 def test_countersignatures_cannot_be_deleted(scenario):
     scenario.open()
     scenario.carry()
@@ -599,6 +622,7 @@ def test_receipt_verifies_records_evidence_and_omits_other_members(scenario):
     assert scenario.sign(2).document["act"]["evidence"]["read_at"] == "2026-11-21T09:00:00.000000Z"
 
 
+@pytest.mark.variation
 def test_signoff_log_entry_omits_member_and_decision(scenario):
     from portal.audit import log
 

@@ -61,6 +61,7 @@ def test_only_staff_are_emailed_and_once_for_each_deadline(short):
             extend(short)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("is_worker_late", [False, True])
 def test_extension_keeps_signatures(short, is_worker_late):
     if not is_worker_late:
@@ -76,6 +77,7 @@ def test_extension_keeps_signatures(short, is_worker_late):
     assert run_jobs(NEW_DEADLINE) == {"countersign"}
 
 
+@pytest.mark.variation
 def test_paused_round_takes_withdrawals_but_no_answers(short):
     run_jobs(DEADLINE)
     for at in (DEADLINE - SECOND, NEXT_DAY):  # The first one waited for the worker's lock.
@@ -86,6 +88,7 @@ def test_paused_round_takes_withdrawals_but_no_answers(short):
     assert db.fetch(tally.get_tally, short.round.id, NEXT_DAY).approved == 0
 
 
+@pytest.mark.variation
 def test_ending_is_final_and_emails_members_once(short):
     run_jobs(DEADLINE)
     with pytest.raises(Forbidden):
@@ -96,6 +99,7 @@ def test_ending_is_final_and_emails_members_once(short):
         extend(short)
 
 
+@pytest.mark.variation
 def test_round_ends_after_fourteen_days(short):
     assert run_jobs(LAST_DAY - SECOND) == {"deadline_missed"}
     with pytest.raises(Conflict):
@@ -103,12 +107,14 @@ def test_round_ends_after_fourteen_days(short):
     assert run_jobs(LAST_DAY) == {"lapsed", "lapsed_staff"}
 
 
+@pytest.mark.variation
 def test_round_opened_by_a_program_lapses_at_its_deadline(scenario):
     scenario.open()
     assert run_jobs(DEADLINE - DAY) == set()
     assert run_jobs(DEADLINE) == {"lapsed", "lapsed_staff"}
 
 
+@pytest.mark.variation
 def test_deadline_that_was_met_cannot_be_extended_afterwards(short):
     short.sign(1)
     with pytest.raises(Conflict):
@@ -116,6 +122,7 @@ def test_deadline_that_was_met_cannot_be_extended_afterwards(short):
     assert end(short).state == "carried"
 
 
+@pytest.mark.variation
 def test_quorum_reached_during_the_pause_does_not_carry_the_round(scenario):
     scenario.open({**parse_rule("1/3"), "reservations": "hold"}, pause_at_deadline=True)
     receipt = scenario.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "No."})
@@ -132,6 +139,7 @@ def test_quorum_reached_during_the_pause_does_not_carry_the_round(scenario):
     ).is_paused
 
 
+@pytest.mark.variation
 def test_recovery_reopens_a_paused_round_for_checking(short):
     run_jobs(DEADLINE)
     assert db.run(resume_open_rounds, short.at(short.staff, NEXT_DAY + DAY), backup_at=NEXT_DAY) == 1

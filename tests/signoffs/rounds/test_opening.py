@@ -32,6 +32,7 @@ def get_preview(scenario, rule="2/3", terms=TERMS):
 # --- Preview ---
 
 
+@pytest.mark.variation
 def test_round_preview_shows_rule_and_roll_without_creating_round(scenario):
     preview = get_preview(scenario)
     assert preview.may_open
@@ -114,6 +115,7 @@ def test_round_preview_lists_earlier_approvals_that_no_longer_count(scenario):
     assert (approval.revision_number, approval.round_number, approval.same_text) == (2, 2, True)
 
 
+@pytest.mark.variation
 def test_round_preview_groups_members_by_time_zone(scenario):
     act = scenario.signatories[scenario.member_ids[0]]
 
@@ -204,6 +206,7 @@ def test_opening_is_rejected_if_terms_differ_from_preview(scenario, changes):
     scenario.open("1", seen=previewed)
 
 
+@pytest.mark.variation
 def test_vote_cannot_open_without_enough_verified_officers(scenario):
     preview = get_preview(scenario, "1", signoffs.RoundTerms(DEADLINE, officers_needed=3))
     assert not preview.may_open
@@ -218,6 +221,7 @@ def test_vote_cannot_open_without_enough_verified_officers(scenario):
     scenario.open("1", officers_needed=1)
 
 
+@pytest.mark.variation
 def test_round_preview_warns_if_separation_of_duties_leaves_too_few_officers(scenario):
     def list_severities():
         return [item.standing for item in get_preview(scenario, "1", terms).items if item.code == "officers"]
@@ -316,6 +320,7 @@ def test_open_vote_page_accepts_json_rule_and_redisplays_invalid_json(site):  # 
         assert re.search(r'<textarea[^>]*id="own"[^>]*>\s*([^<]*)</textarea>', page).group(1).strip() != ""
 
 
+@pytest.mark.variation
 def test_open_vote_page_requires_review_of_changed_roll_or_rule(site):  # noqa: F811
     page = site.get(site.scenario.staff, path(site))
     remove_member(site.scenario)
@@ -330,6 +335,7 @@ def test_open_vote_page_requires_review_of_changed_roll_or_rule(site):  # noqa: 
     press(site, rule_page, 303, open="1")
 
 
+@pytest.mark.variation
 def test_open_vote_page_reports_changed_roll_on_check_button(site):  # noqa: F811
     """Otherwise the next press would open the vote with a change that nobody had noticed."""
     page = site.get(site.scenario.staff, path(site))
@@ -339,6 +345,7 @@ def test_open_vote_page_reports_changed_roll_on_check_button(site):  # noqa: F81
     assert "The quorum rule has changed." not in press(site, review, check="1", **{"rule.1.at_least": "1/2"})
 
 
+@pytest.mark.variation
 def test_open_vote_page_simulates_approvals_without_creating_round(site):  # noqa: F811
     page = site.get(site.scenario.staff, path(site))
     assert "Minimum additional signatures needed: 2." in page
@@ -381,6 +388,7 @@ def test_simulating_approvals_is_staff_only_and_changes_nothing(scenario):
         )
 
 
+@pytest.mark.variation
 def test_held_approval_can_be_simulated_as_counting(scenario):
     scenario.open({"condition": {"kind": "count", "at_least": 1}, "reservations": "hold"})
     scenario.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
@@ -394,6 +402,7 @@ def test_held_approval_can_be_simulated_as_counting(scenario):
     assert len(simulation.open) == 3
 
 
+@pytest.mark.variation
 def test_what_if_page_shows_approvals_still_needed(site):  # noqa: F811
     url = press(site, site.get(site.scenario.staff, path(site)), 303, open="1")
     assert "/what-if" in site.get(site.scenario.staff, url)
@@ -405,6 +414,7 @@ def test_what_if_page_shows_approvals_still_needed(site):  # noqa: F811
     assert "Minimum additional signatures" not in page
 
 
+@pytest.mark.variation
 def test_open_vote_page_shows_deadline_in_association_and_user_time_zones(site):  # noqa: F811
     def set_time_zone(session, act):
         identity.edit_account(session, act, name="S", language="en", preferences={"timezone": "Asia/Kolkata"})

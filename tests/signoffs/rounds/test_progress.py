@@ -28,6 +28,7 @@ def test_round_stays_open_while_its_sign_on_link_is_open(scenario):
     assert run_worker(scenario) == "carried"
 
 
+@pytest.mark.variation
 def test_round_auto_closes_when_all_have_answered_even_with_decline(scenario):
     send_for_signature(scenario)
     scenario.sign(0)
@@ -39,6 +40,7 @@ def test_round_auto_closes_when_all_have_answered_even_with_decline(scenario):
     assert len(list_mail("signoffs/countersign")) == 2
 
 
+@pytest.mark.variation
 def test_quorum_met_by_the_last_answer_only_asks_for_the_countersignature(scenario):
     send_for_signature(scenario, "unanimity")
     for member in range(3):
@@ -48,6 +50,7 @@ def test_quorum_met_by_the_last_answer_only_asks_for_the_countersignature(scenar
     assert list_mail("signoffs/countersign")
 
 
+@pytest.mark.variation
 def test_fully_answered_round_without_quorum_stays_open(scenario):
     send_for_signature(scenario, "unanimity")
     scenario.sign(0)
@@ -59,6 +62,7 @@ def test_fully_answered_round_without_quorum_stays_open(scenario):
     assert run_worker(scenario) == "carried"
 
 
+@pytest.mark.variation
 def test_round_does_not_auto_close_while_reservation_holds_approval(scenario):
     condition = {"kind": "count", "at_least": 2}
     send_for_signature(
@@ -70,6 +74,7 @@ def test_round_does_not_auto_close_while_reservation_holds_approval(scenario):
     assert run_worker(scenario) == "open"
 
 
+@pytest.mark.variation
 def test_round_without_signature_requests_does_not_auto_close(scenario):
     scenario.open("2/3", requests=False)
     for member in range(3):
@@ -78,6 +83,7 @@ def test_round_without_signature_requests_does_not_auto_close(scenario):
     assert db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id).state == "carried"
 
 
+@pytest.mark.variation
 def test_round_cannot_close_while_missing_answers_could_defeat_quorum(scenario):
     send_for_signature(scenario, MAJORITY_OF_ANSWERS)
     with pytest.raises(Conflict, match="could change the result"):
@@ -85,6 +91,7 @@ def test_round_cannot_close_while_missing_answers_could_defeat_quorum(scenario):
     assert scenario.carry(1).state == "carried"
 
 
+@pytest.mark.variation
 def test_reminder_goes_only_to_requested_signer_if_there_is_one(scenario):
     send_for_signature(scenario)
     result = reminders.send_manual_reminders(scenario.staff, round_id=scenario.round.id)
@@ -93,6 +100,7 @@ def test_reminder_goes_only_to_requested_signer_if_there_is_one(scenario):
     assert [recipient for recipient, _ in list_mail("signoffs/request")] == [OUTSIDER, OUTSIDER]
 
 
+@pytest.mark.variation
 def test_officer_who_closes_signing_is_not_asked_to_countersign(scenario):
     send_for_signature(scenario)
     for member in range(3):

@@ -48,6 +48,7 @@ def test_next_reminder_is_computed_from_schedule_and_last_reminder(last, due):
     assert reminders.compute_next_reminder((7, 3, 1), deadline=NOON, last=last) == due
 
 
+@pytest.mark.variation
 @given(
     st.sets(st.integers(1, 60), max_size=5),
     st.integers(1, 90 * 24),
@@ -102,6 +103,7 @@ def set_choices(scenario, **choices):
     db.run(change, system_actor(AT))
 
 
+@pytest.mark.variation
 def test_unanswered_members_are_reminded_7_3_and_1_days_before_deadline(scenario):
     scenario.open()
     scenario.sign(0)
@@ -120,12 +122,14 @@ def test_unanswered_members_are_reminded_7_3_and_1_days_before_deadline(scenario
     assert len(list_reminder_emails()) == 4
 
 
+@pytest.mark.variation
 def test_reminders_missed_during_downtime_are_sent_once(scenario):
     scenario.open()
     assert [send_due(THREE + timedelta(hours=n)) for n in (5, 6, 30)] == [3, 0, 0]
     assert send_due(ONE) == 3
 
 
+@pytest.mark.variation
 def test_extending_deadline_shifts_reminder_schedule(scenario):
     scenario.open()
     assert send_due(WEEK) == 3
@@ -134,6 +138,7 @@ def test_extending_deadline_shifts_reminder_schedule(scenario):
     assert [send_due(at + 7 * DAY) for at in (WEEK, THREE, ONE)] == [3, 3, 3]
 
 
+@pytest.mark.variation
 def test_association_settings_control_reminder_days_and_maximum(scenario):
     set_choices(scenario, vote_reminders=[5], vote_reminders_most=5)
     scenario.open()
@@ -144,6 +149,7 @@ def test_association_settings_control_reminder_days_and_maximum(scenario):
     assert send_due(ONE) == 0
 
 
+@pytest.mark.variation
 def test_concurrent_workers_send_each_reminder_once(scenario):
     scenario.open()
     results = run_concurrently(*[lambda: send_due(WEEK)] * 4)
@@ -152,6 +158,7 @@ def test_concurrent_workers_send_each_reminder_once(scenario):
     assert {n: len(entries) for n, entries in get_history(scenario).items()} == {0: 1, 1: 1, 2: 1}
 
 
+@pytest.mark.variation
 def test_no_reminders_are_sent_for_superseded_vote(scenario):
     scenario.open()
     publish_new_revision(scenario)
@@ -238,6 +245,7 @@ def test_manual_reminders_skip_answered_and_recently_reminded_members(scenario):
     assert {reminder.by for entries in history.values() for reminder in entries} == {name}
 
 
+@pytest.mark.variation
 def test_concurrent_manual_reminders_are_sent_once(scenario):
     scenario.open()
     assert sum(result.sent for result in run_concurrently(*[lambda: remind(scenario)] * 4)) == 3
@@ -253,12 +261,14 @@ def test_manual_and_scheduled_reminders_share_maximum(scenario):
     assert send_due(THREE) == 0
 
 
+@pytest.mark.variation
 def test_manual_reminder_suppresses_scheduled_one_on_same_day(scenario):
     scenario.open()
     assert remind(scenario, at=WEEK - timedelta(hours=2)).sent == 3
     assert [send_due(at) for at in (WEEK, WEEK + DAY, THREE)] == [0, 0, 3]
 
 
+@pytest.mark.variation
 def test_manual_reminder_is_rejected_for_unknown_member_expired_vote_or_officer(scenario):
     scenario.open()
     with pytest.raises(NotFound):

@@ -70,6 +70,7 @@ def test_reopened_round_waits_for_its_deadline_and_asks_the_officers_again(appro
     assert len(approved.freeze().signoffs) == 3
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("is_cancelled", [False, True])
 def test_stale_page_cannot_countersign_or_send_back(approved, is_cancelled):
     round_id = reopen(approved).id
@@ -82,6 +83,7 @@ def test_stale_page_cannot_countersign_or_send_back(approved, is_cancelled):
         db.run(signoffs.return_letter_to_drafting, approved.officers[0], round_id=round_id, reason="No.")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("notify", [False, True])
 def test_only_unanswered_companies_are_emailed_and_only_on_request(approved, notify):
     reopen(approved, notify=notify)
@@ -89,6 +91,7 @@ def test_only_unanswered_companies_are_emailed_and_only_on_request(approved, not
     assert reminders.send_due_reminders(system_actor(DEADLINE)) == notify
 
 
+@pytest.mark.variation
 def test_reopening_needs_permission_a_future_deadline_and_a_closed_round(approved):
     with pytest.raises(Forbidden):
         reopen(approved, approved.officers[0])
@@ -107,6 +110,7 @@ def test_final_deadline_cannot_be_reopened(scenario, pauses):
         reopen(scenario)
 
 
+@pytest.mark.variation
 def test_late_decline_can_cost_the_quorum(scenario):
     parts = [{"kind": "count", "at_least": 1}, {"kind": "declines_at_most", "at_most": 0}]
     scenario.open({**parse_rule("1"), "condition": {"kind": "all", "of": parts}}, pause_at_deadline=True)
@@ -118,6 +122,7 @@ def test_late_decline_can_cost_the_quorum(scenario):
     assert scenario.now().is_paused
 
 
+@pytest.mark.variation
 def test_separation_of_duties_covers_earlier_closings_and_reopenings(scenario):
     configure(officers_apart=True)
     closer, reopener = (replace(scenario.staff, person_id=act.person_id) for act in scenario.officers)

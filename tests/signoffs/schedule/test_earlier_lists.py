@@ -177,6 +177,7 @@ def test_earlier_list_is_updated_without_losing_the_answer(site):
     assert page.value("naming") == "unnamed"
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("is_returned", [False, True])
 def test_reopened_or_returned_list_is_not_offered(site, is_returned):
     elsewhere = scope(site) | {"campaign_id": "0" * 32}
@@ -231,6 +232,7 @@ def test_marked_works_of_a_reused_list_are_shown_before_signing(site, monkeypatc
     assert get_answer(site).works == 2
 
 
+@pytest.mark.variation
 def test_supporter_cannot_read_an_earlier_list(site):
     (request,) = db.read(
         requests.list_requests, site.scenario.staff, round_id=site.scenario.round.id
@@ -246,6 +248,7 @@ def find_offer(site):
     return db.read(find_earlier_list, site.member(0), **scope(site) | {"campaign_id": "0" * 32})
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 @pytest.mark.parametrize(("naming", "limit"), [("addressee", "addressee"), ("unnamed", "withheld")])
 def test_naming_that_hid_the_works_limits_their_reuse(site, naming, limit):

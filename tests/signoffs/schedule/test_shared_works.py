@@ -42,6 +42,7 @@ def ask(scenario, act=None):
     )
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("layout", [8, 9])
 def test_shared_identifier_removes_works_and_makes_tasks_only_in_an_earlier_round(
     site, scenario, draft, monkeypatch, layout
@@ -64,6 +65,7 @@ def test_shared_identifier_removes_works_and_makes_tasks_only_in_an_earlier_roun
     assert ("printed as signed" in claims_page) is not is_earlier
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "choices",
     [

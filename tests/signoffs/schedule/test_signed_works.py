@@ -112,6 +112,7 @@ def run_jobs(scenario):
     registry.create_worker(Lane.fast).drain(scenario.staff.at)
 
 
+@pytest.mark.variation
 def test_removed_work_is_omitted_and_added_work_needs_new_signature(scenario, schedule):
     submit(scenario, 0, OLD, SECRET)
     scenario.open()
@@ -124,6 +125,7 @@ def test_removed_work_is_omitted_and_added_work_needs_new_signature(scenario, sc
     assert list(schedule()) == [OLD.title, NEW.title]
 
 
+@pytest.mark.variation
 @pytest.mark.usefixtures("layout_9")
 def test_removed_work_title_is_redacted_from_exhibits(scenario, draft):
     exhibit = db.read(
@@ -235,6 +237,7 @@ def test_work_deleted_before_signing_is_not_reported_as_added(site, scenario):
     assert "added or renamed" not in page
 
 
+@pytest.mark.variation
 def test_changed_list_warning_stays_during_an_objection_period(site, scenario):
     submit(scenario, 2, OLD, SECRET)
     send_for_signature(scenario)
@@ -244,6 +247,7 @@ def test_changed_list_warning_stays_during_an_objection_period(site, scenario):
     assert "List changed after signing" in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
 
 
+@pytest.mark.variation
 def test_resubmitting_identical_works_list_sends_no_request_to_sign_again(scenario):
     submit(scenario, 0, OLD)
     scenario.open()
@@ -282,6 +286,7 @@ def test_works_list_submitted_after_closing_does_not_change_schedule(scenario, s
     assert list(schedule()) == [OLD.title, NEW.title]
 
 
+@pytest.mark.variation
 def test_claim_answered_after_closing_does_not_add_work_in_layout_8(scenario, schedule, monkeypatch):
     monkeypatch.setattr("portal.core.layouts.CURRENT", 8)
     for member in (0, 1):
@@ -293,6 +298,7 @@ def test_claim_answered_after_closing_does_not_add_work_in_layout_8(scenario, sc
     assert not schedule()
 
 
+@pytest.mark.variation
 def test_removing_a_disputed_work_before_closing_ends_the_dispute(scenario, schedule):
     submit(scenario, 0, OLD)
     submit(scenario, 1, OLD, NEW)
@@ -304,6 +310,7 @@ def test_removing_a_disputed_work_before_closing_ends_the_dispute(scenario, sche
     assert schedule()[OLD.title].owners == (scenario.member_ids[0],)
 
 
+@pytest.mark.variation
 def test_a_signatory_can_disclaim_a_work_after_closing(scenario, schedule):
     share(scenario, OLD)
     scenario.open()
@@ -351,6 +358,7 @@ def carry_with_returned_list(scenario, **terms):
     return submission.id
 
 
+@pytest.mark.variation
 def test_returned_list_is_left_out_until_it_is_submitted_again(scenario, schedule):
     carry_with_returned_list(scenario)
     assert list(schedule()) == [NEW.title]

@@ -56,6 +56,7 @@ def enable_two_person_rule() -> None:
     )
 
 
+@pytest.mark.variation
 def test_signing_page_shows_only_own_company_entry(site):
     round_id = open_vote(site)
     page = site.get(site.member(1), f"/rounds/{round_id}/sign")
@@ -94,6 +95,7 @@ def test_signing_page_shows_changes_since_revision_last_read_approved_or_request
     assert "since your company was asked to sign revision 1" in site.get(site.member(2), path)
 
 
+@pytest.mark.variation
 def test_colleague_prepares_answer_and_signatory_confirms_on_signing_page(site):
     enable_two_person_rule()
     path = f"/rounds/{open_vote(site)}/sign"
@@ -275,6 +277,7 @@ def test_withdrawal_is_rejected_if_consequences_changed_since_display(site, even
     assert len(db.read(signoffs.get_ballot, signatory, round_id=round_id).acts) == 2
 
 
+@pytest.mark.variation
 def test_lost_commit_acknowledgement_reports_unknown_outcome_and_retry_gives_receipt(site, monkeypatch):
     client, path = site.client(site.member(0)), f"/rounds/{open_vote(site)}/sign"
     fields, commit = hidden_fields(client.get(path).text) | APPROVE, db.transactions._commit

@@ -164,6 +164,7 @@ def test_tab_opened_before_the_first_code_can_switch_language(site, round_id):
     assert (switched.status, switched.html.get("lang")) == (200, "ja")
 
 
+@pytest.mark.variation
 def test_expired_code_session_signs_with_new_code_and_keeps_input(site, round_id):
     request_signer(site, round_id)
     page = start_session(link := open_link(site))

@@ -56,6 +56,7 @@ def test_works_list_is_confirmed_after_code_and_answer_input_is_kept(site, round
     assert (answer.consents.corrections, answer.act["evidence"]["authority"]) == (False, "General Counsel")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("choice", [{"naming": "unnamed"}, {"listing": "withheld"}, {"corrections": None}])
 def test_default_consents_do_not_widen_earlier_choice_even_after_decline(site, round_id, choice):
     request_signer(site, round_id)
@@ -98,6 +99,7 @@ def test_confirmation_page_requires_job_title_if_none_was_given(site, round_id):
     assert RECEIPT in page.press("Sign with these details", title="Director").text
 
 
+@pytest.mark.variation
 def test_stale_form_does_not_widen_colleagues_narrower_consent(site, round_id):
     client = site.client(site.member(0))
     page = Page(client, client.get(f"/rounds/{round_id}/sign"))
@@ -107,6 +109,7 @@ def test_stale_form_does_not_widen_colleagues_narrower_consent(site, round_id):
     assert (answer.sequence, answer.consents.naming) == (2, "unnamed")
 
 
+@pytest.mark.variation
 def test_signer_is_told_that_a_later_choice_applies(site, round_id, monkeypatch):
     path, client = f"/rounds/{round_id}/sign", site.client(site.member(0))
     site.post(site.member(0), path, **SIGN)
@@ -116,6 +119,7 @@ def test_signer_is_told_that_a_later_choice_applies(site, round_id, monkeypatch)
     assert "made after signing" in client.get(path).text
 
 
+@pytest.mark.variation
 def test_signer_confirms_wider_choice_in_prepared_answer(site, round_id):
     path, client = f"/rounds/{round_id}/sign", site.client(site.member(0))
     site.post(site.member(0), path, **SIGN | {"naming": "unnamed"})
@@ -177,6 +181,7 @@ def test_two_person_rule_notice_is_shown_to_signer_without_colleague(site, round
     assert f"{explanation} Invite a colleague" in page.open(page.path).text
 
 
+@pytest.mark.variation
 def test_link_page_does_not_reveal_company_answer_or_works_list(site, round_id):
     signer = request_signer(site, round_id)
 

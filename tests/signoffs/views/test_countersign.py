@@ -27,6 +27,7 @@ def status(site):  # noqa: F811
     return f"/rounds/{site.scenario.carry().id}"
 
 
+@pytest.mark.variation
 def test_former_countersigning_page_redirects_to_status(site, status):  # noqa: F811
     client = site.client(site.scenario.staff)
     assert client.get(f"{status}/countersign").location == status
@@ -46,6 +47,7 @@ def test_first_officer_returns_to_status_and_second_sees_the_countersignature(si
     assert "Countersign and issue" in page
 
 
+@pytest.mark.variation
 def test_officers_are_printed_in_the_order_of_the_users_page(site, status):  # noqa: F811
     def list_names(snapshot):
         return [signature.names["en"] for signature in snapshot.countersignatures]
@@ -63,6 +65,7 @@ def test_officers_are_printed_in_the_order_of_the_users_page(site, status):  # n
     assert list_names(scenario.freeze()) == ["Officer 1", "Officer 0"]
 
 
+@pytest.mark.variation
 def test_failed_countersignature_reports_changed_text_and_shows_the_current_digest(site, status):  # noqa: F811
     restore_step_up(site.app)
     stale = {"revision": "sha256:" + "0" * 64, "password": "wrong"}
@@ -72,6 +75,7 @@ def test_failed_countersignature_reports_changed_text_and_shows_the_current_dige
     assert 'id="letter-contents"' in page
 
 
+@pytest.mark.variation
 def test_failed_return_to_drafting_keeps_the_reason(site, status):  # noqa: F811
     restore_step_up(site.app)
     typed = {"refuse-reason": "The recipient is wrong.", "refuse-password": "wrong"}

@@ -72,6 +72,7 @@ def test_resubmitting_final_answer_after_lost_response_returns_receipt(site, rou
     assert signer.confirm(signer.confirm(retry.text, do="resend").text).request.path == receipt.request.path
 
 
+@pytest.mark.variation
 def test_link_without_code_shows_letter_but_no_answers(site, round_id):
     for n in range(2):
         site.post(site.member(n), f"/rounds/{round_id}/sign", **{**SIGN, "naming": ("unnamed", "public")[n]})
@@ -87,6 +88,7 @@ def test_link_without_code_shows_letter_but_no_answers(site, round_id):
     assert not read_secrets("signoffs/code")
 
 
+@pytest.mark.variation
 def test_entering_code_does_not_sign_undisplayed_text_or_works_list(site, round_id):
     signer = request_signer(site, round_id)
     page = signer.start()
@@ -103,6 +105,7 @@ def test_entering_code_does_not_sign_undisplayed_text_or_works_list(site, round_
     assert get_answer(site, round_id).works == 1
 
 
+@pytest.mark.variation
 def test_a_signer_uploads_works_and_signs_with_one_code(site, round_id):
     signer, vote = request_signer(site, round_id), f"/rounds/{round_id}"
     page = signer.confirm(signer.start(task="works", title=""))

@@ -12,6 +12,8 @@ from tests.support.scenarios import voting_site
 from tests.support.scenarios.link_signer import EMAIL, get_answer, request_signer
 from tests.support.scenarios.voting_site import SIGN, open_vote_by_form
 
+pytestmark = pytest.mark.variation
+
 site = voting_site.site  # the fixture
 CHOICES = {"naming": "public", "works_choice": "none"}
 

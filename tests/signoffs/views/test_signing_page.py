@@ -109,6 +109,7 @@ def test_replacing_works_list_after_signing_asks_for_new_signature(site, monkeyp
     assert warning not in site.get(signatory, path)
 
 
+@pytest.mark.variation
 def test_uploaded_works_list_shows_notices_before_submit_button(site):
     round_id, signatory = open_vote(site), site.member(0)
     set_invited(site)

@@ -34,6 +34,7 @@ def test_staff_resend_request_and_change_signer_on_status_page(site):
     site.get(site.member(2), signer_url, 403)
 
 
+@pytest.mark.variation
 def test_missing_quorum_conditions_are_translated_on_status_page(site):
     scenario = site.scenario
     send_for_signature(scenario, MAJORITY_OF_ANSWERS)

@@ -56,6 +56,7 @@ def get_last_context(scenario, template):
     return db.read(lambda session, _act: session.scalar(query), scenario.staff)
 
 
+@pytest.mark.variation
 def test_pages_show_no_exhibit_or_member_and_every_link_on_them_works(site, supporter):
     exhibit = site.scenario.round.frame["exhibits"][0]
     pages = [supporter.client.get(supporter.path), enter(supporter)]
@@ -75,12 +76,14 @@ def test_pages_show_no_exhibit_or_member_and_every_link_on_them_works(site, supp
             assert hidden not in page.text, page.request.path
 
 
+@pytest.mark.variation
 def test_accepted_supporter_is_not_asked_to_sign_again(supporter):
     page = supporter.client.get(supporter.path).text
     assert "Your request was accepted" in page
     assert "Approve and sign" not in page
 
 
+@pytest.mark.variation
 def test_supporter_cannot_access_member_pages(site, supporter):
     view = site.scenario.round
     assert enter(supporter, "comment").request.path == f"/rounds/{view.id}/sign"
@@ -97,6 +100,7 @@ def test_supporter_cannot_access_member_pages(site, supporter):
         assert response.status_code == 404 or response.location.startswith("/sign-in"), endpoint
 
 
+@pytest.mark.variation
 def test_supporter_withdraws_with_a_code_although_members_need_a_second_factor(site, supporter):
     configure(second_factor_for_all=True)
     enter(supporter)
@@ -168,6 +172,7 @@ def test_left_out_supporter_gets_the_sign_on_link_after_a_code_unless_replaced(s
     assert "add your organisation" not in supporter.client.get(page.request.path).text
 
 
+@pytest.mark.variation
 def test_supporter_cannot_abstain(site, supporter):
     page = enter(supporter)
     assert 'value="abstain"' not in page.text
@@ -190,6 +195,7 @@ def test_supporter_is_notified_of_a_correction_and_can_object(site, supporter):
     )
 
 
+@pytest.mark.variation
 @pytest.mark.usefixtures("supporter")
 def test_staff_void_a_supporters_signature_from_status(site):
     staff, signoff = site.scenario.staff, list_supporters(site.scenario)[0].signoff
@@ -200,5 +206,6 @@ def test_staff_void_a_supporters_signature_from_status(site):
     assert "Ink Society" in site.get(staff, f"/rounds/{signoff.round_id}")
 
 
+@pytest.mark.variation
 def test_broken_link_offers_sign_in_without_an_account(supporter):
     assert ">Sign in</a></li>" in supporter.client.get(supporter.path[:-1]).text.partition("<main")[2]

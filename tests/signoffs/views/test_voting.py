@@ -87,6 +87,7 @@ def test_member_can_read_and_compare_revisions_but_not_edit(site):
     site.get(site.member(0), f"/drafts/{scenario.letter_id}/edit", 403)
 
 
+@pytest.mark.variation
 def test_conflicting_draft_edit_is_rejected_and_both_versions_are_shown(site):
     scenario, path = site.scenario, f"/drafts/{site.scenario.letter_id}/edit"
     copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
@@ -103,6 +104,7 @@ def test_conflicting_draft_edit_is_rejected_and_both_versions_are_shown(site):
     assert 'name="replace" value="en:2"' in conflict_page
 
 
+@pytest.mark.variation
 def test_invalid_draft_or_brief_shows_error_location(site):
     scenario, path = site.scenario, f"/drafts/{site.scenario.letter_id}"
     copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)

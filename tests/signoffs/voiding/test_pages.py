@@ -31,6 +31,8 @@ from tests.support.scenarios.link_signer import get_signer_actor
 from tests.support.scenarios.offline_answers import add_user
 from tests.support.scenarios.voting_site import site
 
+pytestmark = pytest.mark.variation
+
 __all__ = ["draft", "site", "vote"]
 
 

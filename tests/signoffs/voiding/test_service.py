@@ -79,6 +79,7 @@ def test_offline_answer_dated_before_voiding_can_be_recorded(voting):
     assert get_answer(voting).decision == "decline"
 
 
+@pytest.mark.variation
 def test_voiding_and_withdrawal_emails_render_and_staff_copy_names_no_company(voting):
     void(voting, voting.sign(0).signoff)
     voting.sign(1)
@@ -94,6 +95,7 @@ def test_voiding_and_withdrawal_emails_render_and_staff_copy_names_no_company(vo
             assert ("Company " in text) is (name != "approval_removed")
 
 
+@pytest.mark.variation
 def test_voiding_needs_case_staff_step_up_and_reason(voting):
     approval = voting.sign(0).signoff
     for act in (voting.officers[0], voting.signatories[voting.member_ids[1]]):
@@ -110,6 +112,7 @@ def test_voiding_needs_case_staff_step_up_and_reason(voting):
         void(voting, replace(approval, id=new_id()))
 
 
+@pytest.mark.variation
 def test_only_the_current_approval_can_be_voided(voting):
     approval = voting.sign(0).signoff
     for decision in ("decline", "abstain"):
@@ -135,6 +138,7 @@ def test_voiding_that_would_raise_approval_rate_is_rejected(scenario):
         void(scenario, held)  # 1 of 2 would become 1 of 1.
 
 
+@pytest.mark.variation
 def test_voiding_that_breaks_quorum_returns_letter_to_drafting(voting):
     voting.carry()
     voting.countersign()
@@ -146,6 +150,7 @@ def test_voiding_that_breaks_quorum_returns_letter_to_drafting(voting):
         void(voting, get_answer(voting, 2))
 
 
+@pytest.mark.variation
 def test_voiding_after_deadline_closes_overdue_vote_first(voting):
     approval = voting.sign(0).signoff
     voting.sign(1)

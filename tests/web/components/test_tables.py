@@ -83,6 +83,7 @@ QUERIES = st.dictionaries(
 )
 
 
+@pytest.mark.variation
 @given(QUERIES)
 def test_table_query_round_trips_through_url_parameters(query):
     parsed = replace(parse_table_query(SPEC, query), all_selected=False)
@@ -99,6 +100,7 @@ def test_toggling_sort_selects_column_then_reverses_order(query, name):
     assert toggle_sort(SPEC, toggled, "note") == toggled
 
 
+@pytest.mark.variation
 @given(st.lists(st.none() | st.integers(0, 5)), QUERIES)
 def test_pagination_lists_each_row_once_with_missing_values_last(values, query):
     rows = list(enumerate(values))
@@ -195,6 +197,7 @@ def test_member_list_sorts_by_name_in_user_language_weight_or_reading(app, staff
     ]
 
 
+@pytest.mark.variation
 def test_column_headers_show_sort_order_and_links_keep_filters(app, staff):
     create_members()
     html = (
@@ -221,6 +224,7 @@ def test_column_headers_show_sort_order_and_links_keep_filters(app, staff):
     assert "Midori Co." not in html
 
 
+@pytest.mark.variation
 def test_member_list_is_filtered_paginated_and_selectable(app, staff):
     create_members(tuple((f"第{n}社", f"ダイ{n}", f"Company {n:03} Inc.", "JP") for n in range(70)))
     create_members()
@@ -318,6 +322,7 @@ def test_campaign_board_is_sorted_and_filtered(app, staff):
     assert "No companies match." in client.get(f"{path}?q=zzz").text
 
 
+@pytest.mark.variation
 def test_email_list_is_paginated_filtered_and_sorted(app, staff):
     def fill(session, _act):
         for n in range(130):

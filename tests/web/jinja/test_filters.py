@@ -28,6 +28,7 @@ def use_language(app):
         context.pop()
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("tag", "names", "html"),
     [
@@ -68,6 +69,7 @@ def test_company_name_is_rendered_in_both_scripts_with_language_tags(use_languag
     assert str(filters.format_company_name(names)) == html
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("name", "html"),
     [
@@ -86,6 +88,7 @@ def test_person_name_is_escaped_and_tagged_with_its_language(use_language, name,
     assert str(filters.format_person_name(name)) == html
 
 
+@pytest.mark.variation
 def test_country_and_category_are_localized_in_japanese(use_language):
     use_language("ja")
     assert [filters.format_country(code) for code in ("JP", "fr", "ZZ1")] == ["日本", "フランス", "ZZ1"]
@@ -96,12 +99,14 @@ def test_country_and_category_are_localized_in_japanese(use_language):
     ]
 
 
+@pytest.mark.variation
 def test_country_and_category_are_localized_in_english(use_language):
     use_language("en")
     assert filters.format_country("JP") == "Japan"
     assert filters.format_category("出版") == "publishing"
 
 
+@pytest.mark.variation
 def test_time_element_has_machine_value_and_localized_text(use_language):
     use_language("ja")
     at = datetime(2026, 11, 26, 9, 30, tzinfo=UTC)
@@ -126,6 +131,7 @@ def test_time_element_has_machine_value_and_localized_text(use_language):
     assert str(filters.format_time_element(None)) == "—"
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("names", "wanted", "addressed"),
     [
@@ -160,6 +166,7 @@ def test_native_language_name_is_in_that_language(tag, name):
     assert filters.get_native_language_name(tag) == name
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("language", "tag", "name"),
     [("en", "ja", "Japanese"), ("ja", "en", "英語"), ("ja", "ja", "日本語"), ("en", "xx-yy-zz", "xx-yy-zz")],

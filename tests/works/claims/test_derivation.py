@@ -197,6 +197,7 @@ def test_cached_claim_count_is_invalidated_by_list_decision_or_release(scenario,
     check(0)
 
 
+@pytest.mark.variation
 def test_works_linked_by_a_chain_of_keys_form_one_claim(scenario):
     third, fourth = add_member(scenario), add_member(scenario)
     scenario.submit_works(scenario.one, WorkRow("Mist"))

@@ -72,6 +72,7 @@ ALSO_MIST = WorkRow(
 )
 
 
+@pytest.mark.variation
 def test_shared_work_is_merged_only_after_both_members_confirm(scenario):
     scenario.submit_works(scenario.one, MIST, ROCKET)
     scenario.submit_works(scenario.other, WorkRow("Salt"), ALSO_MIST, consent="addressee")
@@ -139,6 +140,7 @@ def test_title_matches_keep_their_own_consent_except_in_a_basis_from_an_earlier_
     assert build() == ()
 
 
+@pytest.mark.variation
 def test_earlier_round_keeps_a_title_match_while_others_share_a_url(scenario):
     db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
     ids = {
@@ -153,6 +155,7 @@ def test_earlier_round_keeps_a_title_match_while_others_share_a_url(scenario):
     assert [row.owners for row in rows] == [(scenario.asked.member_id,)]
 
 
+@pytest.mark.variation
 def test_joint_answers_stand_when_a_further_list_has_the_work(scenario):
     db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
     acts = (scenario.one, scenario.other, scenario.asked)
@@ -213,6 +216,7 @@ def test_doubtful_claim_waits_for_staff_although_all_answer_jointly_owned(scenar
     assert [len(row.owners) for row in schedule(scenario, *acts)] == [2]
 
 
+@pytest.mark.variation
 def test_member_can_change_different_works_to_jointly_owned(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, MIST)
@@ -222,6 +226,7 @@ def test_member_can_change_different_works_to_jointly_owned(scenario):
     assert db.run(works.mark_joint, scenario.one, **scope, keys=keys) == 1
 
 
+@pytest.mark.variation
 def test_volumes_stay_separate_when_jointly_owned_with_a_series(scenario):
     isbns = tuple(parse_identifier("isbn", text) for text in ("9784088725093", "9784101092058"))
     volumes = [WorkRow(f"Tide {number}", identifiers=(isbn,)) for number, isbn in enumerate(isbns, 1)]
@@ -236,6 +241,7 @@ def test_schedule_omits_filler_numbers(scenario):
     assert schedule(scenario, scenario.one)[0].identifiers == ()
 
 
+@pytest.mark.variation
 def test_schedule_names_only_signatories_as_owners(scenario):
     scenario.submit_works(scenario.one, *with_urls(MIST))
     scenario.submit_works(scenario.other, *with_urls(ALSO_MIST))
@@ -244,6 +250,7 @@ def test_schedule_names_only_signatories_as_owners(scenario):
     assert [row.owners for row in schedule(scenario, scenario.one)] == [(scenario.one.member_id,)]
 
 
+@pytest.mark.variation
 def test_settling_requires_reason_and_new_claimant_reopens_claim(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, ALSO_MIST)
@@ -278,6 +285,7 @@ def test_settling_requires_reason_and_new_claimant_reopens_claim(scenario):
     )
 
 
+@pytest.mark.variation
 def test_claim_disappears_when_work_is_removed_from_one_list(scenario):
     scenario.submit_works(scenario.one, MIST)
     second = scenario.submit_works(scenario.other, ALSO_MIST, WorkRow("Salt"))
@@ -297,6 +305,7 @@ def test_claim_disappears_when_work_is_removed_from_one_list(scenario):
     assert [row.title for row in schedule(scenario, scenario.one, scenario.other)] == [MIST.title, "Salt"]
 
 
+@pytest.mark.variation
 def test_member_that_left_campaign_has_no_claims(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, ALSO_MIST)
@@ -306,6 +315,7 @@ def test_member_that_left_campaign_has_no_claims(scenario):
     assert len(schedule(scenario, scenario.one)) == 1
 
 
+@pytest.mark.variation
 def test_claim_log_entries_contain_no_titles_or_reasons(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, ALSO_MIST)
@@ -335,6 +345,7 @@ def share_answer(share, *rights):
     return ClaimAnswer(True, Fraction(share), rights)
 
 
+@pytest.mark.variation
 @pytest.mark.usefixtures("all_public")
 def test_claim_stays_open_while_shares_exceed_100_percent(scenario):
     scenario.submit_works(scenario.one, MIST)
@@ -435,6 +446,7 @@ def test_member_that_disclaimed_a_work_does_not_hold_up_the_claim(scenario):
     assert open_claims(scenario) == 0
 
 
+@pytest.mark.variation
 def test_claim_answer_survives_change_of_match_key(scenario):
     """A claim's key depends on the other lists, but an answer belongs to the member's own row."""
     isbn = parse_identifier("isbn", "9784088725093")
@@ -458,6 +470,7 @@ def test_claim_answer_survives_change_of_match_key(scenario):
 SEASONS = [WorkRow("霧", title_en=f"Mist Season {n}", kind=WorkKind.tv, published="2019") for n in (1, 2)]
 
 
+@pytest.mark.variation
 def test_seasons_of_one_title_are_separate_claims(scenario):
     for act in (scenario.one, scenario.other):
         scenario.submit_works(act, *SEASONS)
@@ -474,6 +487,7 @@ def test_seasons_of_one_title_are_separate_claims(scenario):
     assert len(schedule(scenario, scenario.one, scenario.other)) == 2
 
 
+@pytest.mark.variation
 def test_disclaiming_a_work_does_not_affect_others_with_same_title(scenario):
     """All the photographs are called 無題 (untitled), and one of them is disclaimed."""
     untitled = [WorkRow("無題", code=str(n), kind=WorkKind.photograph) for n in (1, 2, 3)]
@@ -507,6 +521,7 @@ def test_url_shared_by_many_works_creates_no_claim(scenario):
     assert open_claims(scenario) == 2
 
 
+@pytest.mark.variation
 def test_share_changes_are_limited_to_prevent_probing_other_shares(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, ALSO_MIST)
@@ -529,6 +544,7 @@ def test_share_changes_are_limited_to_prevent_probing_other_shares(scenario):
     assert answer_claims(scenario, scenario.one, NOT_OURS, days=8) == 1
 
 
+@pytest.mark.variation
 def test_share_change_limit_holds_under_concurrent_requests(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, ALSO_MIST)
@@ -597,6 +613,7 @@ def test_legacy_decisions_without_shares_remain_settled(scenario):
     assert [len(row.owners) for row in schedule(scenario, scenario.one, scenario.other)] == [2, 2]
 
 
+@pytest.mark.variation
 def test_legacy_decisions_with_unnormalized_season_keys_remain_settled(scenario):
     """The legacy keys are hard-coded: SHA-256 of ``title:tv:2019:霧ノ国ⅱ`` and so on, normalized."""
     titles = {"霧の国 Ⅱ": "霧ノ国ii", "霧の国 第三期": "霧ノ国第三期", "Mist, Part 4": "mistpart4"}
@@ -725,6 +742,7 @@ def test_claim_pages_reveal_nothing_about_the_other_member(app):
     assert client_with_new_seat(app, scenario.asked).get(detail).status_code == 404
 
 
+@pytest.mark.variation
 @pytest.mark.usefixtures("all_public")
 def test_claims_can_be_answered_in_bulk(app):
     scenario = make_works_scenario()
@@ -807,6 +825,7 @@ def test_real_lists_are_scheduled_whole_unless_staff_merge_their_40_shared_works
     assert sum(len(row.owners) for row in rows) == 2070
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("changes", [{"kind": WorkKind.other, "creators": ()}, {"published": "2012"}])
 def test_work_with_another_type_or_year_is_listed_separately_until_answered(scenario, changes):
     film = WorkRow("Low Tide", kind=WorkKind.film, published="2013", creators=("Ida Voss",))

@@ -18,6 +18,7 @@ ISBN = parse_identifier("isbn", "9784088725093")
 SHORT_ISAN, WIKIDATA = parse_identifier("isan", "0000-0001-8CFA-0000"), parse_identifier("wikidata", "Q42")
 
 
+@pytest.mark.variation
 def test_works_page_shows_identifier_validity_and_noreferrer_links(tmp_path: Path, database):
     with small_app(tmp_path, database) as app:
         scenario = make_works_scenario()

@@ -68,6 +68,7 @@ def test_modulo_10_misses_swaps_of_digits_that_differ_by_5(name):
     )
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("name", MOD_37_36)
 def test_mod_37_36_misses_only_swaps_of_consecutive_characters(name):
     order = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -75,6 +76,7 @@ def test_mod_37_36_misses_only_swaps_of_consecutive_characters(name):
         assert abs(order.index(first) - order.index(second)) in {1, 35}
 
 
+@pytest.mark.variation
 def test_iswc_misses_only_errors_whose_weighted_difference_is_0_mod_10():
     kind = KIND["ISWC"]
     weights = (*range(1, 10), 1)

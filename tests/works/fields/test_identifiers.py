@@ -239,6 +239,7 @@ def test_prefixed_identifier_requires_known_scheme_and_value(text):
         parse_prefixed_identifier(text)
 
 
+@pytest.mark.variation
 @given(st.sampled_from(list(IdentifierScheme)), st.text(max_size=40))
 def test_arbitrary_text_parses_or_raises_invalid_identifier_error(scheme, text):
     try:

@@ -43,6 +43,7 @@ def test_suggested_reading_is_katakana_or_empty_if_uncertain(title, reading):
     assert readings.suggest_reading(title) == reading
 
 
+@pytest.mark.variation
 @given(st.text(st.sampled_from("海の道ロケ々ー～ AB゛1é\u200b𠮷\n'\"☆"), max_size=12) | st.text(max_size=12))
 def test_suggested_reading_of_any_title_contains_only_katakana(title):
     result = readings.suggest_reading(title)
@@ -82,6 +83,7 @@ def test_missing_readings_lists_only_japanese_titles_without_one(database):
     ]
 
 
+@pytest.mark.variation
 def test_saving_readings_never_overwrites_existing_reading(database):
     scenario = make_works_scenario()
     scenario.fill(scenario.one, TYPED, ROCKET)
@@ -123,6 +125,7 @@ def test_saving_readings_rejects_stale_invalid_or_submitted_list(database):
     assert [row.reading for row in draft_rows(scenario)] == [""]
 
 
+@pytest.mark.variation
 def test_only_owning_member_can_list_or_save_readings(database):
     scenario = make_works_scenario()
     scenario.fill(scenario.one, ROCKET)
@@ -162,6 +165,7 @@ def test_readings_page_lists_fifty_works_and_saves_entries(app):
     assert 'value="ミチ"' in stale.text  # the input is preserved
 
 
+@pytest.mark.variation
 def test_work_form_suggests_reading_only_when_missing(app):
     scenario = make_works_scenario()
     scenario.fill(scenario.one, ROCKET, TYPED)
@@ -173,6 +177,7 @@ def test_work_form_suggests_reading_only_when_missing(app):
         assert "Check the suggested phonetic title" not in text_of(page(client.get(path).text))
 
 
+@pytest.mark.variation
 def test_readings_page_explains_how_to_install_missing_dictionary(app, monkeypatch):
     scenario = make_works_scenario()
     scenario.fill(scenario.one, ROCKET)

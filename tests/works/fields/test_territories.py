@@ -57,6 +57,7 @@ def test_unknown_territory_is_rejected_and_named_in_error(text):
     assert error.value.text in str(problems[0][1])
 
 
+@pytest.mark.variation
 @given(st.sets(st.sampled_from(sorted(get_country_codes()))))
 def test_formatted_territories_round_trip(codes):
     assert parse_territory_list(format_territories(normalize_territories(codes))) == tuple(sorted(codes))

@@ -283,6 +283,7 @@ def test_bad_file_is_rejected_with_reason_within_resource_limits(case, cost):
     assert calls < MAX_CALLS
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("5.2.1", "15.2.2")
 def test_sandbox_limits_contain_workbook_that_evades_size_check(monkeypatch):
     """With the size check disabled, only the child process dies and the caller gets an error message."""

@@ -281,16 +281,19 @@ def test_xlsx_layout_variants_are_read_correctly(write):
     assert_reads_as(build_workbook(write), expected)
 
 
+@pytest.mark.variation
 def test_two_row_header_is_combined_into_column_names():
     titles = {"title_ja": EXPECTED["title"], "title_en": ["Keeper of the Mist", "Galaxy Traveller"]}
     assert_reads_as(build_workbook(two_row_header), titles)
 
 
+@pytest.mark.variation
 def test_xlsx_numbers_and_dates_are_converted_to_plain_text():
     result = assert_reads_as(build_workbook(dates_and_numbers), {"isbn": [["9784088725093"]] * 2})
     assert result.top[1] == ("霧の灯台守", "映画", "2014-10-01", "9784088725093")
 
 
+@pytest.mark.variation
 def test_codes_keep_the_zeros_that_their_format_shows():
     def write(book):
         code = book.add_format({"num_format": "00000"})
@@ -303,10 +306,12 @@ def test_codes_keep_the_zeros_that_their_format_shows():
     assert_reads_as(build_workbook(write), {"code": ["00012", "00024"], "published": ["1998", "2001"]})
 
 
+@pytest.mark.variation
 def test_xlsx_with_1904_date_system_is_read_correctly():
     assert_reads_as(build_workbook(dates_and_numbers, date_1904=True), EXPECTED)
 
 
+@pytest.mark.variation
 def test_a_sheet_can_be_chosen_and_hidden_ones_are_not_offered():
     def write(book):
         for name in ("漫画", "下書き", "映画"):
@@ -374,6 +379,7 @@ def test_xlsx_xml_variants_from_other_applications_are_read(case):
     assert_reads_as(RAW_WORKBOOKS[case], EXPECTED)
 
 
+@pytest.mark.variation
 def test_xlsx_error_cells_are_reported_as_row_errors():
     error = '<row r="2"><c r="A2" t="e"><v>#REF!</v></c></row><row r="3"><c r="A3" s="0" t="e"><v>#N/A</v></c></row>'
     result = read_works_file(build_raw_xlsx(xlsx_rows(["Title"]) + error))
@@ -432,6 +438,7 @@ def test_ods_with_many_rows_is_not_a_small_file():
     assert not is_small_file(build_ods(ods_sheet(*[["霧"]] * (SMALL_ROWS + 2))))
 
 
+@pytest.mark.variation
 def test_ods_merged_repeated_and_zero_padded_cells_are_read():
     number = '<table:table-cell office:value-type="float" office:value="12"><text:p>0012</text:p></table:table-cell>'
     repeated_cell = '<table:table-cell table:number-columns-repeated="2" office:value-type="string"><text:p>霧<text:s/>の</text:p><text:p>守</text:p></table:table-cell>'

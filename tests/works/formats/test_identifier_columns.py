@@ -131,6 +131,7 @@ def test_volume_column_is_kept_in_the_titles():
     assert read("書名,巻数\n潮,全12巻\n").rows[0].title == "潮"
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("offset", [0, 1, 100, 10_000])
 def test_isbn_hyphens_agree_with_stdnum_for_new_and_cached_publishers(offset):
     for digits in range(978 * 10**9 + offset, 980 * 10**9, 1_999_993):

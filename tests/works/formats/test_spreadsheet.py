@@ -172,6 +172,7 @@ def test_cp1252_encoding_is_detected():
 # --- workbooks ------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_xlsx_with_dates_numbers_and_title_row_is_read():
     rows = [
         ["作品一覧"], [], ["題名", "公開日", "ISBN"],
@@ -186,6 +187,7 @@ def test_xlsx_with_dates_numbers_and_title_row_is_read():
     assert "formula-zeros" in [notice.code for notice in result.report.notices]
 
 
+@pytest.mark.variation
 def test_first_non_empty_sheet_is_read_at_any_offset():
     result = read_works_file(
         build_xlsx([], [[], [], ["", "", "Title", "Year"], ["", "", "A", "abc"], ["", "", "B", 2001]])
@@ -194,6 +196,7 @@ def test_first_non_empty_sheet_is_read_at_any_offset():
     assert [(p.line, p.column) for p in result.report.warnings] == [(4, "Year")]
 
 
+@pytest.mark.variation
 def test_minimal_raw_xlsx_is_read():
     assert titles(build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("A2", "霧")}</row>')) == ["霧"]
 
@@ -250,6 +253,7 @@ def test_works_round_trip_through_csv_and_json(work_rows):
     assert [work_from_json(row.as_json()) for row in work_rows] == work_rows
 
 
+@pytest.mark.variation
 def test_xlsx_export_round_trips_and_contains_no_formula():
     work_rows = [
         WorkRow("=HYPERLINK(1)", title_ja="霧", kind=WorkKind.tv),
@@ -270,6 +274,7 @@ def test_arbitrary_bytes_are_read_or_raise_read_error(data):
         assert all(row.title for row in read_works_file(data).rows)
 
 
+@pytest.mark.variation
 @given(st.text(max_size=200))
 def test_arbitrary_text_below_header_yields_rows_or_read_error(text):
     with contextlib.suppress(ReadError):

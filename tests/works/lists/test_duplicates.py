@@ -109,6 +109,7 @@ def test_merged_row_shares_never_exceed_100_percent(first, second):
     }
 
 
+@pytest.mark.variation
 @given(some_rows)
 def test_merging_row_with_itself_changes_nothing(row):
     assert merge_work_rows(row, row) == row
@@ -139,6 +140,7 @@ def test_duplicate_rows_can_be_merged_and_the_merge_undone(scenario):
     assert draft_rows(scenario) == before
 
 
+@pytest.mark.variation
 def test_pair_marked_distinct_stays_hidden_until_a_title_changes(scenario):
     scenario.fill(scenario.one, MIST, ROCKET, MIST, replace(MIST, published="2013"))
     assert duplicate_pairs(scenario) == [(1, 3), (1, 4), (3, 4)]
@@ -154,6 +156,7 @@ def test_pair_marked_distinct_stays_hidden_until_a_title_changes(scenario):
     assert duplicate_pairs(scenario, scenario.other) == []
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("use_case", [duplicates.merge_rows, duplicates.mark_rows_distinct])
 def test_duplicate_decision_requires_owner_and_current_open_draft(scenario, use_case):
     scenario.fill(scenario.one, MIST, MIST)
@@ -254,6 +257,7 @@ def test_duplicates_page_compares_merges_and_separates_pairs(app):
     assert submit(client, f"{home}/doubles", first="x", second="4", version=latest).status_code == 404
 
 
+@pytest.mark.variation
 def test_duplicates_page_starts_background_scan_for_long_list(app, monkeypatch):
     scenario = make_works_scenario()
     monkeypatch.setattr(duplicates, "MAX_INLINE_SCAN_ROWS", 2)

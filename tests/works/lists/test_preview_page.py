@@ -9,6 +9,8 @@ from tests.works.lists.test_uploads import WorksListPage
 from tests.works.sample_lists import make_works_scenario
 from tests.works.workbooks import build_xlsx
 
+pytestmark = pytest.mark.variation
+
 
 @pytest.fixture
 def member(app):

@@ -62,6 +62,7 @@ def test_draft_changed_by_earlier_release_is_recounted(scenario):
     assert draft_totals(scenario) == (1, 1, 1)
 
 
+@pytest.mark.variation
 def test_submission_totals_are_computed_when_not_stored(scenario):
     submission = scenario.submit_works(
         scenario.one, MIST, ROCKET, WorkRow("Salt", consent=WorkListing.withheld, territories=("JP",))
@@ -79,6 +80,7 @@ def test_submission_totals_are_computed_when_not_stored(scenario):
     assert db.read(totals, scenario.staff) == stored
 
 
+@pytest.mark.variation
 def test_the_migration_stores_the_totals_of_existing_lists(scenario):
     def read_totals():
         with db.transaction() as session:

@@ -13,7 +13,7 @@ from portal.works.fields.columns import WorkField
 from portal.works.fields.work import WorkListing, WorkRow
 from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
-pytestmark = pytest.mark.both_databases
+pytestmark = [pytest.mark.variation, pytest.mark.both_databases]
 
 
 @pytest.fixture

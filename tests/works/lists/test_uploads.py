@@ -76,6 +76,7 @@ def member(app, scenario):
     return WorksListPage(app, scenario)
 
 
+@pytest.mark.variation
 def test_corrected_column_mapping_is_saved_for_next_upload(member):
     table = "件名,メモ\n霧,塩\n潮騒,塔\n".encode()
     assert member.upload(table).status_code == 303
@@ -95,6 +96,7 @@ def test_corrected_column_mapping_is_saved_for_next_upload(member):
     assert [(row.title, row.code) for row in member.preview().sample] == [("雲", "駅")]
 
 
+@pytest.mark.variation
 def test_member_can_override_detected_encoding_and_separator(member):
     member.upload("Title;Year\nGarçon;2001\n".encode("cp1252"))
     preview = member.preview()
@@ -103,6 +105,7 @@ def test_member_can_override_detected_encoding_and_separator(member):
     assert member.preview().upload.id != preview.upload.id
 
 
+@pytest.mark.variation
 def test_member_can_choose_sheet_to_import(member):
     member.upload(build_xlsx([["Title"], ["One"], ["Two"]], [["Title"], ["Other"]]), "works.xlsx")
     assert member.preview().sheets == ("Sheet1", "Sheet2")
@@ -119,6 +122,7 @@ def test_pasted_table_is_imported_unless_empty_or_malformed(member):
     assert submit(member.client, f"{member.home}/paste", table='Title\n"open').status_code == 422
 
 
+@pytest.mark.variation
 def test_upload_updates_matching_works_and_leaves_others_unchanged(member):
     member.scenario.fill(
         member.scenario.one,
@@ -139,6 +143,7 @@ def test_upload_updates_matching_works_and_leaves_others_unchanged(member):
     assert member.works() == [("霧", ""), ("雲", ""), ("潮", "")]
 
 
+@pytest.mark.variation
 def test_upload_must_be_reread_after_the_list_changes(member):
     member.scenario.fill(member.scenario.one, WorkRow("霧", code="1"))
     member.upload("作品番号,題名\n1,雲\n".encode())
@@ -251,6 +256,7 @@ def test_corrected_upload_resolves_earlier_invalid_rows(member):
     assert member.scenario.list(member.scenario.one).to_mend == 1  # the row that still has no title
 
 
+@pytest.mark.variation
 def test_second_upload_retains_invalid_rows_of_the_first(member):
     member.upload("題名,権利開始日\n霧,20x1\n".encode())
     member.post_preview("/confirm", do="replace")
@@ -348,6 +354,7 @@ def test_worker_reads_large_upload_and_builds_its_error_report(app, member, monk
     assert [row.title for row in read_works_file(response.data).rows] == ["雲"]
 
 
+@pytest.mark.variation
 def test_invalid_optional_cell_is_reported_and_keeps_the_existing_value(member):
     member.scenario.fill(member.scenario.one, WorkRow("霧", kind=WorkKind.tv, published="2011"))
     member.upload("題名,種別,年\n霧,テレビ,20x1\n".encode())
@@ -372,6 +379,7 @@ def test_an_upload_stored_without_a_report_still_opens(member):
     assert member.post_preview("/confirm", do="replace").status_code == 303
 
 
+@pytest.mark.variation
 def test_confirming_superseded_upload_of_same_file_is_rejected(member):
     member.upload(b"Title\nA\n")
     first_id = member.preview().upload.id
@@ -398,6 +406,7 @@ def test_columns_without_known_headings_are_guessed_from_values():
     assert [row.title for row in explicit.rows] == ["B"]
 
 
+@pytest.mark.variation
 def test_upload_is_hidden_from_other_members_and_staff(app, scenario, member):
     member.upload(CSV_WITH_ERRORS.encode())
     other = client_with_new_seat(app, scenario.other)

@@ -97,6 +97,7 @@ def test_import_without_main_title_column_preserves_title():
     assert works == [WorkRow("鋼", title_en="Steel", code="1")]
 
 
+@pytest.mark.variation
 def test_matching_many_identical_titles_takes_linear_comparisons():
     comparisons = []
     existing = [WorkRow("無題", code=f"a{n}") for n in range(1_000)]
@@ -163,6 +164,7 @@ rows = st.builds(
 )
 
 
+@pytest.mark.variation
 @given(st.lists(rows, max_size=6))
 def test_reimporting_the_same_list_changes_nothing(works):
     result = match_imported_works(
@@ -172,6 +174,7 @@ def test_reimporting_the_same_list_changes_nothing(works):
     assert list(result.works) == works
 
 
+@pytest.mark.variation
 @given(st.lists(rows, max_size=6), st.lists(rows, max_size=6))
 def test_match_targets_are_unique_existing_rows(existing, new):
     result = match_imported_works(

@@ -110,6 +110,7 @@ def test_exact_duplicate_pair_is_listed_once_and_first():
 letters = st.text("アイウエオカキクケコサシスセソ", min_size=8, max_size=16)
 
 
+@pytest.mark.variation
 @given(st.lists(letters, min_size=1, max_size=5), st.data())
 def test_similar_title_search_agrees_with_all_pairs_comparison(titles, data):
     changed = []

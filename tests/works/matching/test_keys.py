@@ -101,12 +101,14 @@ words = st.lists(
 )
 
 
+@pytest.mark.variation
 @given(words, st.sampled_from([" ", "　", "・", " – ", "！ ", "_"]), st.sampled_from([str.upper, str.title]))
 def test_title_key_is_invariant_under_separators_case_and_kana_script(words, between, changed):
     written = between.join(words).replace("トウダイ", "とうだい").replace("ヴァ", "ゔぁ")
     assert title_key(changed(written)) == title_key(" ".join(words))
 
 
+@pytest.mark.variation
 @given(st.lists(st.text(plain, max_size=8)))
 def test_batch_title_keys_equal_individual_title_keys(titles):
     assert title_keys(titles) == [title_key(item) for item in titles]
@@ -229,6 +231,7 @@ full_rows = st.builds(
 )
 
 
+@pytest.mark.variation
 @given(st.lists(full_rows, max_size=8))
 def test_batch_match_keys_equal_individual_match_keys(works):
     assert list(build_match_keys(WorkColumns.from_rows(works))) == [get_match_keys(row) for row in works]
@@ -277,6 +280,7 @@ def has_different_rows(entries):
     )
 
 
+@pytest.mark.variation
 @given(st.lists(st.tuples(st.sampled_from("abc"), rows), max_size=10), st.randoms())
 def test_find_shared_works_agrees_with_all_pairs_comparison(content, rng):
     listed = [ListedWork(m, n, row) for n, (m, row) in enumerate(content)]

@@ -12,6 +12,8 @@ from portal.works.published_lists.candidates import prepare_condition
 from portal.works.published_lists.matching import WorkIndex, compare
 from portal.works.published_lists.reading import RowParser
 
+pytestmark = pytest.mark.variation
+
 TITLE_PIECES = [
     "The ", "a ", "An ", "Salt", "road", " ", ": ", ", the", ", or ", " - ", "-", ".", "'", "!", "2", " Vol. 2",
     " book2", " No 2", " S2", " II", " ix", " Season 2", " part two", ": A Novel", "- a memoir", " (Tides)",

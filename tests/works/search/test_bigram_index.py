@@ -1,5 +1,6 @@
 """The bigram index returns every match that a full scan would find."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -9,6 +10,7 @@ from portal.works.search import bigram_index
 LETTERS = "abkoアカド角川工 -"
 
 
+@pytest.mark.variation
 @given(st.sets(st.integers(0, 3_000)))
 def test_bitmap_packing_round_trips(numbers):
     assert list(
@@ -16,6 +18,7 @@ def test_bitmap_packing_round_trips(numbers):
     ) == sorted(numbers)
 
 
+@pytest.mark.variation
 @given(st.lists(st.text(LETTERS, max_size=12), max_size=12), st.text(LETTERS, min_size=1, max_size=5))
 def test_bigram_candidates_include_every_match(titles, query):
     texts = [(number, build_search_text([title])) for number, title in enumerate(titles, start=1)]

@@ -50,6 +50,7 @@ def test_packed_match_keys_round_trip_with_row_numbers():
     assert pack_match_keys(WorkColumns.from_rows(())) == (b"", b"")
 
 
+@pytest.mark.variation
 def test_key_table_stores_only_keys_shared_by_several_members(scenario):
     scenario.submit_works(scenario.one, MIST, ROCKET, WorkRow("Salt"))
     assert table("works_key") == []
@@ -75,6 +76,7 @@ def test_submitted_rows_are_found_by_key_hash(scenario):
     assert (numbers(keys[2][0], keys[0][-1]), numbers(), numbers("0" * 64)) == ([1, 3], [], [])
 
 
+@pytest.mark.variation
 def test_resubmitted_list_is_matched_against_other_lists_again(scenario):
     first = scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, MIST)
@@ -150,6 +152,7 @@ def test_submit_and_claim_query_counts_are_independent_of_list_size(database):
     assert measure(1, 10) == measure(4, 400)
 
 
+@pytest.mark.variation
 def test_migration_builds_match_keys_for_existing_submissions(scenario, monkeypatch):
     # Lists from before version 0.4 have no loose keys.
     monkeypatch.setattr("portal.works.matching.keys.add_loose_keys", lambda keys, _creators: keys)

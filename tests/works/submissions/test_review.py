@@ -167,6 +167,7 @@ def previous_remarks(scenario, submission):
     return [(item.number, item.place, item.changed, item.answered) for item in earlier]
 
 
+@pytest.mark.variation
 def test_remarks_are_sent_on_return_and_answered_by_editing_works(scenario):
     scenario.fill(scenario.one, WorkRow("Gone before"), MIST, ROCKET, SALT, WorkRow("夜"))
     delete_row(scenario, 1)  # the draft's numbers have a gap: 2 to 5
@@ -200,6 +201,7 @@ def test_remarks_follow_their_works_when_list_is_replaced(scenario):
     assert previous_remarks(scenario, scenario.submit(scenario.one))[0] == (1, 3, (), False)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("add", "place"), [(False, 3), (True, 2)])
 def test_remark_follows_its_work_when_a_file_is_uploaded(scenario, add, place):
     scenario.fill(scenario.one, WorkRow("Alpha Voyage"), WorkRow("Beta Garden"))
@@ -219,6 +221,7 @@ def test_remark_follows_its_work_when_a_file_is_uploaded(scenario, add, place):
     assert own_remarks(scenario) == [(2, place, ())]
 
 
+@pytest.mark.variation
 def test_remarks_follow_their_works_when_replacement_is_undone(scenario):
     scenario.fill(scenario.one, ROCKET, MIST)
     scenario.fill(scenario.one, MIST, SALT)
@@ -234,6 +237,7 @@ def test_remarks_follow_their_works_when_replacement_is_undone(scenario):
     assert own_remarks(scenario) == [(1, 2, ())]
 
 
+@pytest.mark.variation
 def test_remark_on_deleted_work_does_not_attach_to_new_work(scenario):
     scenario.fill(scenario.one, MIST, ROCKET)
     first = scenario.submit(scenario.one)
@@ -269,6 +273,7 @@ def test_remark_is_staff_only_until_sent_and_immutable_afterwards(scenario):
         remark(scenario, submission, 1, "Something else")
 
 
+@pytest.mark.variation
 def test_return_email_states_number_of_works_with_remarks(app, web_scenario):
     client_with_new_seat(app, web_scenario.one)
     submission = web_scenario.submit_works(web_scenario.one, MIST, ROCKET)
@@ -352,6 +357,7 @@ def test_diff_detects_added_removed_and_edited_works_in_any_order(current, expec
     )
 
 
+@pytest.mark.variation
 @settings(max_examples=sample_size(60))
 @given(st.lists(work_rows, max_size=6), st.lists(work_rows, max_size=6))
 def test_applying_diff_transforms_old_list_into_new_list(before, after):
@@ -421,6 +427,7 @@ def test_diff_of_2000_changed_works_takes_linear_comparisons(monkeypatch):
     assert changes.write_changes_csv(diff_works(before, after[:1]), "en").count(b"\r\n") == 2_002
 
 
+@pytest.mark.variation
 def test_returned_list_cannot_cite_another_companys_withheld_work(scenario):
     scenario.submit_works(
         scenario.other, WorkRow("The Lantern Keeper of Orrow Bay", consent=WorkListing.withheld)

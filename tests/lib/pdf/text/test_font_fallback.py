@@ -129,6 +129,7 @@ def test_escape_for_message_escapes_invisible_and_truncates():
     assert len(escape_for_message("長" * 500)) == 80
 
 
+@pytest.mark.variation
 @given(st.text(max_size=40))
 def test_any_string_is_typeset_or_rejected_with_code_point(text):
     for style in ("serif", "sans"):
@@ -152,6 +153,7 @@ def get_render_error(family, text):
     return None
 
 
+@pytest.mark.variation
 @given(st.text(max_size=60))
 def test_splitting_into_clusters_preserves_text(text):
     assert "".join(split_clusters(text)) == text
@@ -169,6 +171,7 @@ def test_ambiguous_width_marks_use_font_of_adjacent_word(style):
         assert {run.face for run in get_font_family(style, "ja").runs(text)} == {japanese}
 
 
+@pytest.mark.variation
 def test_every_right_to_left_character_is_detected():
     right_to_left = (
         c for c in map(chr, range(0x110000)) if unicodedata.bidirectional(c) in {"R", "AL", "AN"}

@@ -97,6 +97,7 @@ def test_run_of_closing_punctuation_is_force_broken_to_fit(text, width):
     assert all(columns(line) <= width for line in lines)
 
 
+@pytest.mark.variation
 def test_very_long_text_is_broken_without_loss():
     text = "あ、" * 50_000
     assert sum(map(len, break_lines(text, columns, 80))) == len(text)
