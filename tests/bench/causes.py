@@ -7,18 +7,6 @@ CAUSES = {
         "The statements are the same, but each letter's demands, signatories and next steps are still loaded "
         "and rendered. About an eighth of the time goes to the letters' undelivered emails and unread notices."
     ),
-    Goal.catalogue: (
-        "The profile is flat. Importing the code takes a fifth of the main process's time, and the "
-        "subprocesses that migrate the database and verify the editions are no faster than before."
-    ),
-    **dict.fromkeys(
-        (Goal.status, Goal.large_status),
-        "The HTML is now indented, and each unanswered row links to Record answer.",
-    ),
-    Goal.signoff: (
-        "It runs six more SQL statements, of 184, to check that the company is still a member and to count "
-        "the code as joining. The goal is within the range of the runs."
-    ),
     Goal.sending: "The work is nearly all per company, so ten times is expected, and runs vary by a tenth.",
     Goal.short_letter: (
         "typst can use both cores. The portal's profile is flat: measuring and breaking lines, drawing, and "
@@ -29,8 +17,6 @@ CAUSES = {
         "Drawing takes half of the time and measuring the rows a third. Faster compression would make the "
         "file 9 % larger, and it must fit in an email."
     ),
-    Goal.published_list: "Each version runs only once, so a small difference may be noise.",
-    Goal.votes: "The goal is within the range of the runs, in which the clients and servers share two cores.",
     Goal.video_list: (
         "More than half of the time is work that the join does not do: starting the application, loading and "
         "indexing the works, hashing the file, and judging and storing the matches. That alone exceeds the "

@@ -72,7 +72,7 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:
             if released
         }
         lists = [start(ROOT, "list", small.members, issued) for issued in (many, few)]
-        comparisons = [(Goal.letter_list, lists, f"with {few}", {"statements": 1, "s": 2})]
+        comparisons = [(Goal.letter_list, lists, f"{few} issued letters", {"statements": 1, "s": 2})]
         if released:
             pair = [start(source, "sign", small.members) for source in (ROOT, released)]
             comparisons.append((Goal.signoff, pair, RELEASE, {"s": MAX_RATIO}))

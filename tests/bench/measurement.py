@@ -9,9 +9,9 @@ from statistics import median
 
 
 class Goal(StrEnum):
-    """The rows of the table in docs/performance.md, in order."""
+    """The rows of the benchmark's table, in order."""
 
-    letter_list = "Letters with 20 issued letters"
+    letter_list = "The Letters page, with 20 issued letters"
     status = "Status, 36 members"
     large_status = "Status, 2,000 members"
     help = "`rensho --help`"

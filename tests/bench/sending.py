@@ -19,7 +19,7 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
         _time_sending(folder, 2)  # Load the modules, templates and fonts.
     pairs = [(_time_sending(folder, many), _time_sending(folder, few)) for _ in range(times)]
     large, small = map(Attempts, zip(*pairs, strict=True))
-    yield Row(Goal.sending, large, 11, f"to {few}", small)
+    yield Row(Goal.sending, large, 11, f"{few} companies", small)
 
 
 def _time_sending(folder: Path, count: int) -> float:

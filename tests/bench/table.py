@@ -5,18 +5,20 @@ import platform
 import re
 import sqlite3
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
 from datetime import UTC, datetime
 from importlib.metadata import version
 from pathlib import Path
 
 from tests.bench.causes import CAUSES
 from tests.bench.measurement import Attempts, Goal, Result, Row, Unmeasured
+from tests.bench.release import RELEASE
 
 PACKAGES = ("flask", "sqlalchemy", "psycopg", "gunicorn", "reportlab", "typst", "duckdb")
 HEAD = "| Work | Measured | Against | Ratio | Goal | Result |\n|---|---|---|---|---|---|"
-FIGURES_HEAD = "| Work | Measured | Against | Ratio |\n|---|---|---|---|"
+FIGURES_HEAD = "| Work | Measured | Compared with | Ratio |\n|---|---|---|---|"
 MISSED = "missed"
+PAGE_GOALS = tuple(goal for goal in Goal if goal not in {Goal.status, Goal.large_status, Goal.layout})
+"""The rows of the manual. The others repeat one of its figures to compare releases or layouts."""
 
 
 def format_rows(results: Sequence[Result]) -> dict[str, str]:
@@ -45,15 +47,14 @@ def format_report(results: Sequence[Result]) -> str:
 
 
 def _format_figures(rows: Sequence[Row]) -> str:
-    """Return one work's line for the manual: medians, with a range only for the ratio, and no goal."""
-    cells = []
-    for row in rows:
-        ours, theirs = (side and Attempts([side.middle], side.unit) for side in (row.ours, row.theirs))
-        measured, against, *_ = _format_cells(replace(row, ours=ours, theirs=theirs))
-        cells.append((measured, against, str(row.result) if theirs else ""))
-    return format_line(
-        [rows[0].work, *("; ".join(filter(None, column)) for column in zip(*cells, strict=True))]
+    """Return one work's line for the manual: medians, and ratios to anything but an earlier release."""
+    work, against = rows[0].work, rows[0].against
+    measured = "; ".join(
+        ": ".join(filter(None, (row.note, str(Attempts([row.ours.middle], row.ours.unit))))) for row in rows
     )
+    if against == RELEASE:
+        return format_line([work, measured, "", ""])
+    return format_line([work, measured, against, "; ".join(str(row.result) for row in rows if row.theirs)])
 
 
 def format_line(cells: Iterable[object]) -> str:
@@ -96,10 +97,10 @@ def merge_results(page: str, results: Sequence[Result]) -> str:
     if all(isinstance(result, Unmeasured) for result in results):
         return page
     lines = _read_lines(page)
-    for goal in Goal:
+    for goal in PAGE_GOALS:
         if rows := [result for result in results if isinstance(result, Row) and result.work == goal]:
             lines[goal] = _format_figures(rows)
-    body = [lines.get(goal) or format_line([goal, "not measured", "", ""]) for goal in Goal]
+    body = [lines.get(goal) or format_line([goal, "not measured", "", ""]) for goal in PAGE_GOALS]
     page = _replace_block(page, "figures", "\n".join([FIGURES_HEAD, *body, "", _describe_machine()]))
     for result in results:
         if isinstance(result, str):

@@ -8,6 +8,7 @@ import pytest
 from tests.bench import table
 from tests.bench.__main__ import OPTIONAL_PARTS, PAGE, PARTS
 from tests.bench.measurement import Attempts, Goal, Row, Unmeasured
+from tests.bench.release import RELEASE
 
 EMPTY = "<!-- figures -->\n<!-- /figures -->\nBetween\n<!-- pages -->\n<!-- /pages -->\n"
 
@@ -43,12 +44,12 @@ def test_benchmark_goal_is_missed_if_one_of_two_measurements_misses():
 
 
 def test_merging_benchmark_results_replaces_only_remeasured_goals():
-    page = table.merge_results(EMPTY, [Row(Goal.status, Attempts([9], ""), 15), "| by page |"])
+    page = table.merge_results(EMPTY, [Row(Goal.help, Attempts([9], ""), 15), "| by page |"])
     for megabytes in (170, 190):
         page = table.merge_results(page, [Row(Goal.memory, Attempts([megabytes], "MB"), 180)])
     assert all(text in page for text in ("| 9 |", "190 MB", "Between", "| by page |"))
     assert "170 MB" not in page
-    assert page.count("not measured") == len(Goal) - 2
+    assert page.count("not measured") == len(table.PAGE_GOALS) - 2
     assert "180" not in page
 
 
@@ -64,7 +65,16 @@ def test_report_explains_each_miss_or_asks_for_its_cause(monkeypatch):
 
 def test_performance_page_gets_medians_and_the_range_of_the_ratio():
     row = Row(Goal.help, Attempts([1, 6, 2]), 2, "floor", Attempts([0.5, 2, 0.25]))
-    assert f"| {Goal.help} | 2 s | floor: 500 ms | 3× (2 to 8) |\n" in table.merge_results(EMPTY, [row])
+    assert f"| {Goal.help} | 2 s | floor | 3× (2 to 8) |\n" in table.merge_results(EMPTY, [row])
+
+
+def test_comparisons_with_earlier_releases_and_layouts_are_only_printed():
+    baselines = {Goal.signoff: RELEASE, Goal.status: RELEASE, Goal.layout: "layout 9"}
+    rows = [Row(goal, Attempts([2]), 1, against, Attempts([4])) for goal, against in baselines.items()]
+    page = table.merge_results(EMPTY, rows)
+    assert f"| {Goal.signoff} | 2 s |  |  |\n" in page
+    assert page.count("| 2 s |") == 1
+    assert table.format_report(rows).count(": 4 s | 0.5× |") == 3
 
 
 def test_unmeasured_goal_keeps_its_earlier_figure():
@@ -76,7 +86,8 @@ def test_unmeasured_goal_keeps_its_earlier_figure():
 
 def test_performance_page_has_a_row_for_every_benchmark():
     page = PAGE.read_text("utf-8")
-    assert all(f"| {goal} |" in table.read_block(page, "figures") for goal in Goal)
+    listed = tuple(goal for goal in Goal if f"| {goal} |" in table.read_block(page, "figures"))
+    assert listed == table.PAGE_GOALS
 
 
 def test_row_without_a_goal_is_neither_met_nor_missed():
