@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime
-from functools import partial
 from typing import Final
 
 from sqlalchemy.orm import Session
@@ -73,6 +72,27 @@ _COMMENTER_ROLES: Final = frozenset({Role.contributor, Role.manager})
 """The roles needed to join a campaign for a company and comment on its draft."""
 
 
+@dataclass(frozen=True)
+class _RequestOptions:
+    """How the signers are asked. See `request_signatures`."""
+
+    message: str
+    about: str
+    copy_colleagues: bool | None
+    appoint: Collection[str] | None
+
+
+@dataclass(frozen=True)
+class _RoundPlan:
+    """The round to open. ``rule`` names members by `Match.key`; see `open_round` for the rest."""
+
+    rule: Rule
+    terms: signoffs.RoundTerms
+    seal: SealFacts | None
+    accept_typed_signatories: bool
+    pause_at_deadline: bool
+
+
 def send_for_signature(
     session: Session,
     act: Actor,
@@ -116,61 +136,69 @@ def send_for_signature(
     fails or the letter was already sent on other terms.
     """
     review = _lock_and_review(session, act, letter_id, signers)
-    details = [change.render(review.document.prevails) for change in review.changed_details]
-    # Only a sender who reviewed the changed details restarts signing, never a repeated request.
-    if review.sent_round is not None and details and seen is not None:
-        _require_current(review, seen)
-        note, reason = "", " ".join(details)
-        signoffs.cancel_round(session, act, round_id=review.sent_round.id, reason=reason, notify=False)
-    elif review.sent_round is not None:
-        if not _is_repeat(session, act, review.sent_round, review.matches, deadline):
-            raise Conflict(ALREADY_SENT_MESSAGE)
-        return review.sent_round
+    if sent_round := _reuse_or_cancel_round(session, act, review, deadline, seen):
+        return sent_round
     _require_current(review, seen)
     member_ids = _get_or_create_members(session, act, review.matches)
-    ask = partial(
-        _request_signatures, message=message, about=about, copy_colleagues=copy_colleagues, appoint=appoint
-    )
-    if review.letter.supplements and (open_round := review.open_round):
-        _extend_roll(session, act, open_round, review.new_signers, member_ids)
-        ask(session, act, open_round, review.new_signers, member_ids)
-        delete_signers(session, letter_id)
-        return open_round
+    options = _RequestOptions(message, about, copy_colleagues, appoint)
+    if review.letter.supplements and review.open_round:
+        return _join_round(session, act, review, review.open_round, member_ids, options=options)
     campaigns.invite_members(
         session, act, campaign_id=review.letter.campaign_id, member_ids=member_ids.values(), notify=False
     )
     _update_campaign(session, act, review, strict=strict)
     _set_options(session, act, review, letter_options, order_rule, _bind_issuers(review, issuers, member_ids))
+    note = "" if review.sent_round else note
     _publish(session, act, review, note, notify=False)
     terms = signoffs.RoundTerms(deadline, visibility, officers_needed)
-    view = _open_round(
-        session,
-        act,
-        review,
-        member_ids,
-        rule=rule,
-        terms=terms,
-        seal=seal,
-        accept_typed_signatories=accept_typed_signatories,
-        pause_at_deadline=pause_at_deadline,
-    )
-    ask(session, act, view, review.matches, member_ids)
-    _notify_others(session, act, review, view, "\n".join(filter(None, [note, *details])))
-    delete_signers(session, letter_id)
-    return view
+    plan = _RoundPlan(rule, terms, seal, accept_typed_signatories, pause_at_deadline)
+    return _start_signing(session, act, review, member_ids, plan=plan, options=options, note=note)
 
 
-def _open_round(
+def _reuse_or_cancel_round(
+    session: Session, act: Actor, review: Review, deadline: datetime, seen: str | None
+) -> signoffs.RoundView | None:
+    """Return the round that a repeated request already opened, or cancel it if its details have changed.
+
+    Returns None if the letter is still to be sent. Raises `Conflict` if it was sent on other terms.
+    """
+    if review.sent_round is None:
+        return None
+    # Only a sender who reviewed the changed details restarts signing, never a repeated request.
+    if review.changed_details and seen is not None:
+        _require_current(review, seen)
+        reason = " ".join(_describe_changes(review))
+        signoffs.cancel_round(session, act, round_id=review.sent_round.id, reason=reason, notify=False)
+        return None
+    if not _is_repeat(session, act, review.sent_round, review.matches, deadline):
+        raise Conflict(ALREADY_SENT_MESSAGE)
+    return review.sent_round
+
+
+def _describe_changes(review: Review) -> list[str]:
+    return [change.render(review.document.prevails) for change in review.changed_details]
+
+
+def _start_signing(
     session: Session,
     act: Actor,
     review: Review,
     member_ids: Mapping[str, str],
     *,
-    rule: Rule,
-    terms: signoffs.RoundTerms,
-    seal: SealFacts | None,
-    accept_typed_signatories: bool,
-    pause_at_deadline: bool,
+    plan: _RoundPlan,
+    options: _RequestOptions,
+    note: str,
+) -> signoffs.RoundView:
+    """Open a round on the published revision, and email everyone on its roll."""
+    view = _open_round(session, act, review, member_ids, plan)
+    _request_signatures(session, act, view, review.matches, member_ids, options=options)
+    _notify_others(session, act, review, view, "\n".join(filter(None, [note, *_describe_changes(review)])))
+    delete_signers(session, review.letter.id)
+    return view
+
+
+def _open_round(
+    session: Session, act: Actor, review: Review, member_ids: Mapping[str, str], plan: _RoundPlan
 ) -> signoffs.RoundView:
     """Open the reviewed round without emailing anyone. *member_ids* are the signers', by `Match.key`."""
     other_ids = {line.member_id: line.member_id for line in review.members_without_signer}
@@ -178,15 +206,15 @@ def _open_round(
         session,
         act,
         letter_id=review.letter.id,
-        rule=bind_members(parse_rule(rule), {**member_ids, **other_ids}),
-        deadline=terms.deadline,
-        visibility=terms.visibility,
-        officers_needed=terms.officers_needed,
-        seal=seal,
+        rule=bind_members(parse_rule(plan.rule), {**member_ids, **other_ids}),
+        deadline=plan.terms.deadline,
+        visibility=plan.terms.visibility,
+        officers_needed=plan.terms.officers_needed,
+        seal=plan.seal,
         only={*member_ids.values(), *other_ids},
         notify=False,
-        pause_at_deadline=pause_at_deadline,
-        accept_typed_signatories=accept_typed_signatories,
+        pause_at_deadline=plan.pause_at_deadline,
+        accept_typed_signatories=plan.accept_typed_signatories,
     )
 
 
@@ -258,6 +286,17 @@ def circulate_letter(
             appoint=appoint,
         )
         delete_signers(session, letter_id)
+    _invite_newcomers(session, act, newcomers, member_ids, languages)
+
+
+def _invite_newcomers(
+    session: Session,
+    act: Actor,
+    newcomers: Iterable[Match],
+    member_ids: Mapping[str, str],
+    languages: Sequence[str],
+) -> None:
+    """Invite each signer to create an account that can comment now and sign later."""
     for match in newcomers:
         # The signatory role is given now, because it cannot simply be added to a seat later.
         create_invitation(
@@ -325,34 +364,31 @@ def add_signer(
     (match,) = match_signers(session, act, drafting.load_letter(session, view.letter_id), [signer], ask=False)
     member_ids = _get_or_create_members(session, act, [match])
     line = signoffs.add_to_roll(session, act, round_id=view.id, member_id=member_ids[match.key], notify=False)
-    _request_signatures(
-        session,
-        act,
-        view,
-        [match],
-        member_ids,
-        message="",
-        about=about,
-        copy_colleagues=copy_colleagues,
-        appoint=requests.choose_appointed(line.member_id, future_letters=future_letters),
-    )
+    appoint = requests.choose_appointed(line.member_id, future_letters=future_letters)
+    options = _RequestOptions(message="", about=about, copy_colleagues=copy_colleagues, appoint=appoint)
+    _request_signatures(session, act, view, [match], member_ids, options=options)
     return line
 
 
-def _extend_roll(
+def _join_round(
     session: Session,
     act: Actor,
+    review: Review,
     view: signoffs.RoundView,
-    matches: Sequence[Match],
     member_ids: Mapping[str, str],
-) -> None:
-    """Add the signers' companies to an open round, unless they are on its roll."""
+    *,
+    options: _RequestOptions,
+) -> signoffs.RoundView:
+    """Ask the new signers to sign in an open round, adding the companies that are not on its roll."""
     roll = {line.member_id for line in signoffs.get_roll(session, view.id)}
-    for match in matches:
+    for match in review.new_signers:
         if match.key not in roll:
             signoffs.add_to_roll(
                 session, act, round_id=view.id, member_id=member_ids[match.key], notify=False
             )
+    _request_signatures(session, act, view, review.new_signers, member_ids, options=options)
+    delete_signers(session, review.letter.id)
+    return view
 
 
 def _request_signatures(
@@ -362,10 +398,7 @@ def _request_signatures(
     matches: Sequence[Match],
     member_ids: Mapping[str, str],
     *,
-    message: str,
-    about: str,
-    copy_colleagues: bool | None,
-    appoint: Collection[str] | None,
+    options: _RequestOptions,
 ) -> None:
     invitees = [
         _to_invitee(view.subject, member_ids[match.key], match.signer_with_language) for match in matches
@@ -375,10 +408,10 @@ def _request_signatures(
         act,
         round_id=view.id,
         invitees=invitees,
-        message=message,
-        about=about,
-        copy_colleagues=copy_colleagues,
-        appoint=appoint,
+        message=options.message,
+        about=options.about,
+        copy_colleagues=options.copy_colleagues,
+        appoint=options.appoint,
     )
 
 

@@ -103,6 +103,27 @@ class NewSignoff:
     passages: Sequence[str] = ()
 
 
+@dataclass(frozen=True)
+class _Answer:
+    """An answer as it was submitted, before validation. See `submit_signoff`."""
+
+    decision: Decision
+    consents: Mapping[str, Any] | None
+    reason: str
+    reservation: Mapping[str, str] | None
+
+
+@dataclass(frozen=True)
+class _SignerEntry:
+    """How the signer asked to appear in the letter. ``other_person`` comes from `parse_printed_person`."""
+
+    digest: str
+    job_title: str
+    latin_name: str | None
+    english_title: str
+    other_person: Mapping[str, Any]
+
+
 def submit_signoff(
     session: Session,
     act: Actor,
@@ -147,18 +168,35 @@ def submit_signoff(
     row = db.lock_row_shared(session, Round, round_id)
     line = lock_roll_entry(session, act, row)
     decision = parse_decision(decision)
+    answer = _Answer(decision, consents, reason, reservation)
     fitted = fit_consents(consents or {}, row.frame["addressee"])
     naming = fitted.get("naming") if decision in APPROVALS else None
     other = parse_printed_person(row.frame, line.member_id, naming, printed_person)
-    receipt = find_receipt_by_key(session, line, key)
-    if receipt is not None:
-        fitted = fit_corrections(session, row.revision_id, fitted)
-        _require_same_answer(
-            receipt.signoff, decision, fitted, reason, reservation, None if printed_person is None else other
-        )
+    if receipt := find_receipt_by_key(session, line, key):
+        answer = replace(answer, consents=fit_corrections(session, row.revision_id, fitted))
+        _require_same_answer(receipt.signoff, answer, None if printed_person is None else other)
         return receipt
     if act.grant and act.grant.needs_name and (decision in APPROVALS or signer_name.strip()):
         act = replace(act, person_name=parse_signer_name(signer_name))
+    new = _validate_answer(session, act, row, line, answer, shown=shown, key=key)
+    signer = _SignerEntry(entry, job_title, latin_name, english_title, other)
+    new = _add_signer_entry(session, act, new, signer, naming)
+    new = replace(new, company_name=company_name, passages=passages if new.consents else ())
+    return record_signoff(session, act, new)
+
+
+def _validate_answer(
+    session: Session,
+    act: Actor,
+    row: Round,
+    line: RollEntry,
+    answer: _Answer,
+    *,
+    shown: DisplayedDigests,
+    key: str,
+) -> NewSignoff:
+    """Check the signer's authority, the round, the content and the two-person rule, in that order."""
+    decision, reason = answer.decision, answer.reason
     authority = require_live_seat(
         session, act, Permission.signoff_place, binding=decision in APPROVALS, frame=row.frame
     )
@@ -166,18 +204,13 @@ def submit_signoff(
     view = restrict_to_supporter(view) if line.kind == SUPPORTER_KIND else view
     submission = _require_answerable(session, act, view, line, decision, shown)
     parsed_consents, objection = validate_answer_content(
-        session, view, decision, consents, reason, reservation, member_id=line.member_id
+        session, view, decision, answer.consents, reason, answer.reservation, member_id=line.member_id
     )
     content = preparation.serialize_answer(decision, parsed_consents, reason, objection)
     prepared = preparation.check_two_person_rule(
-        session, act, round_id=round_id, member_id=line.member_id, shown=shown, says=content
+        session, act, round_id=row.id, member_id=line.member_id, shown=shown, says=content
     )
-    is_printed = may_print_signer(view.frame, line.member_id, naming)
-    job_title = parse_job_title(job_title, is_printed=is_printed and not other) if parsed_consents else ""
-    printed = confirm_entry(session, act, view.frame, entry, parsed_consents, authority, title=job_title)
-    printed = add_latin_name(session, view, line.member_id, printed, latin_name)
-    printed = add_english_title(session, view, line.member_id, printed, english_title)
-    new = NewSignoff(
+    return NewSignoff(
         round=view,
         line=line,
         decision=decision,
@@ -187,13 +220,23 @@ def submit_signoff(
         reason=reason if decision is Decision.decline else "",  # It may be left over from another choice.
         reservation=objection,
         authority=authority,
-        evidence={"prepared": prepared, "printed": {**(printed or {}), **other} or None},
+        evidence={"prepared": prepared},
         is_confirmed=True,
-        company_name=company_name,
-        job_title=job_title,
-        passages=passages if parsed_consents else (),
     )
-    return record_signoff(session, act, new)
+
+
+def _add_signer_entry(
+    session: Session, act: Actor, new: NewSignoff, signer: _SignerEntry, naming: str | None
+) -> NewSignoff:
+    """Return *new* with the validated job title and the entry that the letter will print."""
+    view, member_id = new.round, new.line.member_id
+    is_printed = may_print_signer(view.frame, member_id, naming) and not signer.other_person
+    title = parse_job_title(signer.job_title, is_printed=is_printed) if new.consents else ""
+    printed = confirm_entry(session, act, view.frame, signer.digest, new.consents, new.authority, title=title)
+    printed = add_latin_name(session, view, member_id, printed, signer.latin_name)
+    printed = add_english_title(session, view, member_id, printed, signer.english_title)
+    evidence = {**new.evidence, "printed": {**(printed or {}), **signer.other_person} or None}
+    return replace(new, job_title=title, evidence=evidence)
 
 
 def _require_answerable(
@@ -215,24 +258,17 @@ def _require_answerable(
     return submission
 
 
-def _require_same_answer(
-    recorded: SignoffView,
-    decision: Decision,
-    consents: Mapping[str, Any] | None,
-    reason: str,
-    reservation: Mapping[str, str] | None,
-    printed: Mapping[str, Any] | None,
-) -> None:
+def _require_same_answer(recorded: SignoffView, answer: _Answer, printed: Mapping[str, Any] | None) -> None:
     """Raise `StaleDataError` if a resubmitted form differs from the answer it already recorded."""
     objection = None
-    if decision is Decision.approve_with_reservation:
-        objection = {name: " ".join(text.split()) for name, text in (reservation or {}).items()}
+    if answer.decision is Decision.approve_with_reservation:
+        objection = {name: " ".join(text.split()) for name, text in (answer.reservation or {}).items()}
     parsed_consents = (
-        parse_consents(consents or {}, with_listing=recorded.consents.listing is not None)
-        if recorded.consents is not None and recorded.decision is decision
+        parse_consents(answer.consents or {}, with_listing=recorded.consents.listing is not None)
+        if recorded.consents is not None and recorded.decision is answer.decision
         else None
     )
-    resubmitted = preparation.serialize_answer(decision, parsed_consents, reason, objection)
+    resubmitted = preparation.serialize_answer(answer.decision, parsed_consents, answer.reason, objection)
     original = preparation.serialize_answer(
         recorded.decision, recorded.consents, recorded.act["reason"], recorded.act["reservation"]
     )
