@@ -7,16 +7,18 @@ import pytest
 import sqlalchemy as sa
 
 from portal import config, db
+from portal.api.models import WebhookEndpoint
 from portal.api.webhooks import service as webhooks
 from portal.app import create_app
 from portal.cli import keys
 from portal.config import PREVIOUS_SECRET_FILE
-from portal.core.encryption import create_cipher
+from portal.core.permissions import Role
 from portal.db import Base
 from portal.identity.mfa.service import decrypt_totp_secret, store_totp_secret
 from portal.identity.models import Totp
 from portal.letters.seal.signer import load_sealer
 from portal.notifications import mailer, outbox
+from tests.conftest import make_actor
 from tests.identity.accounts import make_account, make_system_actor
 from tests.identity.pages import SECRET, small_app
 
@@ -106,11 +108,17 @@ def test_secret_rotation_covers_every_table_with_encrypted_column():
     assert columns == set(keys.ENCRYPTED_TABLES)
 
 
-def test_secret_rotation_uses_same_cipher_purpose_as_webhooks():
-    encrypted = create_cipher((NEW, SECRET), "webhooks").encrypt(b"x")
-    assert create_cipher(NEW, "webhooks").decrypt(encrypted) == b"x"
-    assert keys.ENCRYPTED_TABLES["webhook_endpoint"] == "webhooks"
-    assert webhooks.create_cipher is create_cipher
+def test_webhook_secret_is_readable_after_secret_rotation(database):
+    admin = make_actor(Role.administrator, person_id=make_account("aya@mizuki.example", "水城 彩").id)
+    secret = db.run(
+        webhooks.register_endpoint, admin, url="https://hooks.example/in", kinds=(), secret_key=SECRET
+    )
+
+    def read_secrets(session, act):
+        return webhooks.get_signing_secrets(session.scalar(sa.select(WebhookEndpoint)), act.at, NEW)
+
+    assert db.run(keys.renew, make_system_actor(), secrets=(NEW, SECRET)) == (1, 0)
+    assert db.read(read_secrets, admin) == [secret]
 
 
 def test_secret_change_command_retains_previous_secret(tmp_path, monkeypatch, database):
