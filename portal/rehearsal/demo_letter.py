@@ -36,6 +36,7 @@ from portal.signoffs.consents import Naming
 from portal.signoffs.dto import RoundView
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.models import RequestState, SignOnLink, SignOnRequest
+from portal.tasks import service as tasks
 from portal.works import service as works
 
 SIGNER_EMAIL: Final = "hana@kumo-toys.example"
@@ -152,6 +153,8 @@ def publish_demo_letter(at: datetime, house: Installation) -> None:
         ask_to_issue=False,
     )
     issue = scenario.seal_letter(staff, round_.letter_id, house)
+    for task in db.read(tasks.list_unseen_tasks, staff):  # Otherwise the first page announces the sealing.
+        db.run(tasks.mark_task_seen, staff, errand_id=task.id)
     db.run(letters.publish_issue, staff, issue_id=issue.id)
     staff = scenario.actor_for_seat(db.read(find_seat, system, None, Role.case_manager), now)
     db.run(_open_sign_on_link, staff, view=round_)

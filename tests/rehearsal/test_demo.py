@@ -22,6 +22,7 @@ from portal.rehearsal import demo, demo_letter, scenario
 from portal.rehearsal.inputs import EXAMPLE
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.frame import get_assurance
+from portal.tasks.service import list_unseen_tasks
 from portal.works import service as works
 from tests.conftest import make_actor
 from tests.rehearsal.test_demo_sign_in import NON_DEMO_PASSWORD, create_account, now
@@ -81,6 +82,7 @@ def test_demo_data_is_created_once_and_sign_in_hints_are_returned_each_time(
     assert "RENSHO_TRUSTED_PROXIES" in warning
 
     users = db.read(demo.list_sign_in_users, system_actor(datetime.now(UTC)))
+    assert not any(db.read(list_unseen_tasks, make_actor(person_id=user.id)) for user in users)
     roles = {user.email: sign_in(user.email, scenario.PASSWORD) for user in users}
     assert Role.case_manager in roles[demo.STAFF_EMAIL]
     assert Role.officer in roles[demo.OFFICER_EMAIL]
