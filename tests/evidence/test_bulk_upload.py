@@ -135,7 +135,7 @@ def test_bulk_upload_saves_valid_rows_and_reports_invalid_ones(app):
     no_files = submit_form(staff, path)
     assert no_files.status_code == 422
     text = text_of(page(no_files.text))
-    assert "Select files for these exhibits: Exhibit 1Exhibit 2Exhibit 3Exhibit 4" in text
+    assert "Select files for these exhibits: Exhibit 1 Exhibit 2 Exhibit 3 Exhibit 4" in text
     partly_valid = submit_form(
         staff,
         path,

@@ -201,7 +201,7 @@ def test_signing_page_explains_until_when_answer_can_be_changed_or_withdrawn(sit
     site.post(signatory, path, **SIGN)
     page = site.get(signatory, path)
     assert "You can change your answer below until signing closes." in page
-    assert "Withdraw answer</a></p>" in page  # A standalone link, not part of a sentence.
+    assert re.search(r"Withdraw answer</a>\s*</p>", page)  # A standalone link, not part of a sentence.
     site.post(site.member(1), path, **SIGN)
     assert "you cannot sign again after withdrawing" not in site.get(
         signatory, f"/rounds/{round_id}/withdraw"
