@@ -250,9 +250,16 @@ class DocxBody:
 
 
 def _get_japanese_alignment(passage: DocxPassage) -> str | None:
-    if passage.kind is PassageKind.closing or (passage.block and passage.block.is_date_or_sender):
+    is_closing = passage.kind is PassageKind.closing or passage.source in {
+        "以上",
+        "敬具",
+        "草々",
+        "謹白",
+        "敬白",
+    }
+    if is_closing or (passage.block and passage.block.is_date_or_sender):
         return "right"
-    return "center" if passage.kind is PassageKind.subject else None
+    return "center" if passage.kind is PassageKind.subject or passage.source == "記" else None
 
 
 def _list_label_patterns(numbering: Numbering) -> tuple[str, str]:

@@ -33,6 +33,16 @@ _NOTE: Final = (
     r"|(?:(?:we|i) )?will (?:send|email|upload)\b.*|(?:list|more|details) to follow"
     r"|(?:別紙|別添|添付|別途|弊社|当社|全作品|(?:すべて|全て)の(?:作品|著作物)|(?:後日|追って).*(?:送|提出|連絡)).*"
 )
+# A plain です or ます also ends many titles, so only the forms of business correspondence count.
+_COURTESY: Final = (
+    r".*(?:(?:いた|致)しま(?:す|した)|申し上げます|ございま(?:す|せん)|おりま(?:す|せん)|(?:いただ|頂)きます"
+    r"|(?:お願い|お送り|お知らせ|ご覧|送付|提出|連絡|確認|追加|報告|参照)(?:します|ください|下さい)"
+    r"|送ります"
+    r"|(?:予定|以上|未定|[とど]おり|通り)です|(?:確認|調査|検討|準備|作成)中(?:です)?)"
+    r"|(?:many )?thanks[,!]?|(?:kind |best |warm )?regards\b.*|best wishes,?"
+    r"|(?:(?:we|i)(?: are| am|['’]re|['’]m) )?(?:still )?(?:checking|compiling)(?:[,;].*| with .+)?"
+    r"|.*\b(?:be in touch|get back to you|let (?:you|us) know)\b.*"
+)
 _EARLIER_LIST: Final = (
     r"(?:see|as|(?:the )?same(?: \w+)? as) (?:(?:in|for|per) )?(?:the |our )?"
     r"(?:before|previous(?:ly)?|(?:last|previous|earlier|first|original) (?:time|year|letter|list)\b.*)"
@@ -45,10 +55,11 @@ _EARLIER_LIST: Final = (
 )
 _SEVERAL_WORKS: Final = (
     rf"{_QUOTED}.*(?:(?:と|及び|および|and) ?{_QUOTED}|(?:ほか|他|など|等)(?:多数|\d+\w+)?)"
+    r"|(?:[^、;]+(?<![はがをにでてとも])[、;]){2,}[^、;]+|(?:[^,]{4,},){3,}[^,]+"
 )
 _PLACEHOLDER_WITH_NOTE: Final = rf"(?:{_PLACEHOLDER}) ?[-–—,;:.(、。] ?(?:{_NOTE}|to follow|tb[acd])"
 _NOT_A_TITLE: Final = re.compile(
-    f"{_PLACEHOLDER}|{_PLACEHOLDER_WITH_NOTE}|{_HEADING}|{_NOTE}|{_EARLIER_LIST}|{_SEVERAL_WORKS}"
+    f"{_PLACEHOLDER}|{_PLACEHOLDER_WITH_NOTE}|{_HEADING}|{_NOTE}|{_COURTESY}|{_EARLIER_LIST}|{_SEVERAL_WORKS}"
 )
 _CONTACT_DETAILS: Final = re.compile(r"\w@[\w-]+\.[a-z]{2}|(?<!\d)(?:\+|0)\d(?:[ ()-]{0,2}\d){8}")
 

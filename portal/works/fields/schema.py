@@ -7,13 +7,14 @@ import unicodedata
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import accumulate
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.spreadsheets.table import MAX_BYTES
 from portal.lib.tables.headings import Exactness, HeadingMatch, HeadingMatcher
 from portal.lib.tables.schema import TableField, TableSchema
-from portal.lib.tables.values.text import is_negation, is_placeholder
+from portal.lib.tables.values.text import is_ditto, is_negation, is_placeholder
 from portal.works.fields import cell_parsers, cell_text, identifier_cells
 from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import IDENTIFIER_FIELDS, TITLE_FIELDS, WorkField, list_synonyms
@@ -249,7 +250,11 @@ class _WorksHeadingMatcher(HeadingMatcher):
                 columns[position] = [HeadingMatch(Exactness.exact, 0, WorkField.volume.value)]
 
     def merge_columns(self, headings: Sequence[str], columns: list[Sequence[str]]) -> list[Sequence[str]]:
-        """Join each family name with its given name."""
+        """Join each family name with its given name, after replacing each column's ditto marks."""
+        columns = [
+            list(accumulate(column, lambda above, text: above if above and is_ditto(text) else text))
+            for column in columns
+        ]
         merged = dict(enumerate(columns))
         for _, family, given in iter_name_pairs(headings):
             del merged[given]

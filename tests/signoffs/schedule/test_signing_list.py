@@ -67,3 +67,25 @@ def test_references_to_an_earlier_list_or_several_works_are_doubted():
 def test_placeholder_followed_by_a_note_is_doubted():
     lines = ["Nil - will send later", "None (list to follow)", "N/A, see attached"]
     assert list(filter(is_doubtful, [*lines, "Nil by Mouth", "No, No, Nanette"])) == lines
+
+
+def test_courtesies_and_several_titles_on_a_line_are_doubted():
+    lines = [
+        "確認中のため追ってご連絡します",
+        "よろしくお願いいたします。",
+        "来週送る予定です",
+        "Many thanks",
+    ]
+    lines += [
+        "Still checking, will be in touch",
+        "箏曲集、尺八入門、笛の手ほどき",
+        "Sun; Moon; Sea",
+    ]
+    titles = [
+        "私は猫です",
+        "いま、港へゆきます",
+        "春、ふたたび",
+        "Checking Out",
+        "The Fox, the Owl, and the Mill",
+    ]
+    assert list(filter(is_doubtful, lines + titles)) == lines

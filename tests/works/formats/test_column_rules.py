@@ -244,3 +244,8 @@ def test_ignored_column_about_listing_produces_notice(heading, text):
 
 def test_instructions_below_the_header_are_skipped():
     assert values(read("題名,公表年\n※略さず記入,※西暦\n霧,2001\n"), "title") == ["霧"]
+
+
+def test_ditto_marks_repeat_their_own_column_of_creators():
+    result = read("タイトル\t作詞\t作曲\n春の川\t森野一\t海野二\n夏の空\t〃\t空野三\n")
+    assert values(result, "creators")[1] == ("森野一", "空野三")
