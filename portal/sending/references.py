@@ -50,7 +50,11 @@ def look_up_signers(
         key = (member_id, address_key(signer.email))
         signer = replace(signer, language=signer.language or languages.get(key, ""))
         signer = replace(signer, **_NOBODY) if key in replaced else signer
-        signers[member_id] = replace(signer, suggested=_identify(member_id, signer) if letter_id else "")
+        signers[member_id] = replace(
+            signer,
+            suggested=_identify(member_id, signer) if letter_id else "",
+            suggested_details={detail: getattr(signer, detail) for detail in _DETAILS},
+        )
     return signers
 
 
@@ -83,14 +87,14 @@ def build_rows(
             **get_signer_fields(signer),
         )
         if member_id and _identify(member_id, signer) in {signer.suggested, current[member_id].suggested}:
-            _make_reference(row, current[member_id])
+            _make_reference(row, current[member_id], signer.suggested_details)
         yield row
 
 
-def _make_reference(row: PlannedSigner, signer: Signer) -> None:
+def _make_reference(row: PlannedSigner, signer: Signer, shown: dict[str, str]) -> None:
     """Keep only the details that staff changed, and if there are any, whose they are."""
     row.is_reference, row.picked_id = True, signer.member_id
-    changed = [key for key in _DETAILS if getattr(row, key) not in {"", getattr(signer, key)}]
+    changed = [key for key in _DETAILS if getattr(row, key) not in {"", getattr(signer, key), shown.get(key)}]
     for key in set(SIGNER_FIELDS).difference(changed and [*changed, "name", "email"]):
         setattr(row, key, "")
 

@@ -90,6 +90,8 @@ class Signer:
     company_reading: str = field(default="", compare=False)
     suggested: str = field(default="", compare=False)
     """Identifies the person who was looked up, so that a row left unedited is saved as a reference."""
+    suggested_details: dict[str, str] = field(default_factory=dict, compare=False)
+    """That person's details when they were looked up, which are not edits even if they have changed since."""
 
 
 @dataclass(frozen=True)

@@ -178,14 +178,21 @@ def read_picked(suggestions: Iterable[Signer]) -> tuple[Signer, ...]:
     return tuple(
         replace(
             signer,
-            name=request.form.get(f"name_{signer.member_id}", signer.name).strip(),
-            email=request.form.get(f"email_{signer.member_id}", signer.email).strip(),
+            name=read_picker_input(signer, "name"),
+            email=read_picker_input(signer, "email"),
             # Another person does not inherit the job title.
-            title=signer.title if request.form.get(f"name_{signer.member_id}") in {None, signer.name} else "",
+            title=signer.title if read_picker_input(signer, "name") == signer.name else "",
         )
         for signer in suggestions
         if signer.member_id in picked or "select-all" in request.form
     )
+
+
+def read_picker_input(signer: Signer, key: str) -> str:
+    """Return the name or address that staff typed, or the current one if they left the input as shown."""
+    field, current = f"{key}_{signer.member_id}", str(getattr(signer, key))
+    typed = request.form.get(field, current).strip()
+    return current if typed == request.form.get(f"shown_{field}", current).strip() else typed
 
 
 def _get_serializer() -> URLSafeSerializer:

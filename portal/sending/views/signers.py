@@ -25,7 +25,7 @@ from portal.sending.matching import inspect_signers
 from portal.sending.signer_table import CheckedRow, SignerTable
 from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, ParsedSigners, Signer
 from portal.sending.views.base import bp
-from portal.sending.views.signer_form import SignerEntries, SignersForm, read_picked
+from portal.sending.views.signer_form import SignerEntries, SignersForm, read_picked, read_picker_input
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, get_signer_fields
 from portal.signoffs.rounds.roll import build_reachable_roll
 from portal.signoffs.sign_on.links import find_obstacle
@@ -89,6 +89,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
         hidden_fields=form.get_hidden_fields(table, entries),
         preview=_build_preview(entries),
         suggestions=[signer for signer in suggestions if signer.member_id not in listed_ids],
+        read_picker_input=read_picker_input,
         offers_link=not letter.supplements and not db.fetch(find_obstacle, letter_id),
         all_editable=len(suggestions) <= MAX_EDITABLE_MEMBERS,
     )
