@@ -190,13 +190,15 @@ def test_deciding_a_name_keeps_the_entries_on_review(app, office, acme, button, 
 
 @pytest.mark.variation
 @pytest.mark.parametrize("is_same_person", [True, False])
-def test_same_name_at_a_new_address_is_corrected_only_if_staff_say_so(app, office, acme, is_same_person):
+@pytest.mark.parametrize("name", ["jane smyth", ""])
+def test_new_address_is_corrected_only_if_staff_say_so(app, office, acme, is_same_person, name):
     token, view, address = invite(office, acme), office.send(LINE), "j.smyth@acme.example"
     staff = Site(app, office).client(office.staff)
     page = staff.get(f"/rounds/{view.id}/signers/{acme}")
-    page = click(staff, page, "Send request", name="jane smyth", email=address)
+    page = click(staff, page, "Send request", name=name, email=address)
     assert [entry.key for entry in db.read(list_people, office.staff, member_id=acme)] == [JANE]
-    click(staff, page, "Correct address and send" if is_same_person else "Send request")
+    page = click(staff, page, "Correct address and send" if is_same_person else "Send request")
+    assert page.request.path == f"/rounds/{view.id}"
     assert "Approve and sign" in Visitor(app, address).text
     member = db.fetch(members.load_member, acme)
     if is_same_person:
@@ -204,3 +206,25 @@ def test_same_name_at_a_new_address_is_corrected_only_if_staff_say_so(app, offic
     assert member.contact_email == (address if is_same_person else JANE)
     assert len(db.read(list_people, office.staff, member_id=acme)) == (1 if is_same_person else 2)
     assert ("Check your details" in app.test_client().get(f"/invitation/{token}").text) is not is_same_person
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("is_in_table", [False, True])
+def test_open_signers_page_does_not_undo_corrections(app, office, acme, is_in_table):
+    staff = Site(app, office).client(office.staff)
+    page = staff.get(f"/drafts/{office.letter.id}/signers")
+    if is_in_table:
+        page = click(staff, page, "Continue", picked=acme, **{"update-table": "1"})
+    member = db.fetch(members.load_member, acme)
+    contact = {"contact_name": "Jane Smith", "contact_title": "CEO", "contact_email": "js@acme.example"}
+    row = replace(members.MemberRow.from_view(member), names={"en": "Apex Ltd"}, **contact)
+    db.run(members.edit_member, office.staff, member_id=acme, row=row, shown=member.digest)
+    assert "Apex Ltd" in click(staff, page, "Continue", picked=acme).text
+    (signer,) = db.read(sending.list_signers, office.staff, letter_id=office.letter.id)
+    assert (signer.member_id, signer.name, signer.title, signer.email) == (acme, *contact.values())
+
+
+@pytest.mark.variation
+def test_older_client_changes_to_a_nameless_signer_at_once(app, office, acme):
+    path = f"/rounds/{office.send(LINE).id}/signers/{acme}"
+    Site(app, office).post(office.staff, path, 303, email="legal@acme.example", checked="")

@@ -22,6 +22,7 @@ from portal.signoffs.requests.service import request_signature
 from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.rounds.roll import digest_roll
 from tests.faults.clients import hidden_fields
+from tests.sending.review_page import click
 from tests.signoffs.answers.test_preparation import add_colleague, set_two_person_rule
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import CONSENTS, STRICT
@@ -265,11 +266,13 @@ def test_signers_own_proposal_must_still_be_confirmed(site, round_id):
     scenario, signer = site.scenario, request_signer(site, round_id)
     propose_name(scenario)
     signer.confirm(signer.start())
+    assert "unless the company also confirms" in site.get(scenario.staff, f"/rounds/{round_id}")
     member_id, shown = scenario.member_ids[0], {"name_en": NEW}
     db.run(decide_proposed_names, scenario.staff, member_id=member_id, shown=shown, accept=True)
     run_jobs(scenario.staff.at)
     assert get_printed_name(scenario) == OLD
     assert list_mail(REQUEST)
+    assert f"in the member list is now “{NEW}" in signer.client.get(f"/rounds/{round_id}/sign").text
 
 
 def test_status_shows_an_unconfirmed_name_while_signing_is_open(site, round_id):
@@ -390,3 +393,14 @@ def test_colleague_sends_the_name_to_the_signer_under_the_two_person_rule(site):
 def test_proposal_that_an_earlier_version_accepted_is_not_called_confirmed():
     rows = describe_name_confirmation({"earlier_name": OLD, "proposal": {}}, "en")
     assert "not confirmed by the signer" in rows[-1][1]
+
+
+@pytest.mark.variation
+def test_correcting_an_address_that_signed_offers_to_void(site, round_id):
+    signer, staff = request_signer(site, round_id), site.client(site.scenario.staff)
+    signer.confirm(signer.start())
+    page = staff.get(f"/rounds/{round_id}/signers/{site.scenario.member_ids[0]}")
+    page = click(staff, page, "Send request", email="right@zephyr.example")
+    page = click(staff, page, "Correct address and send")
+    assert page.request.path.startswith("/members/")
+    assert "Void signature" in page.text

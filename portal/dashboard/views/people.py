@@ -37,7 +37,8 @@ from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import StepUpForm
 from portal.web.layout import LANGUAGE_NAMES
-from portal.web.responses import flash_and_redirect, flash_message, flash_problem
+from portal.web.parameters import validate_local_path
+from portal.web.responses import flash_message, flash_problem
 
 _TYPED: Final = "typed"
 _NOBODY: Final = "nobody"
@@ -242,7 +243,11 @@ def _report_ending(entry: PersonEntry, member_id: str) -> ResponseReturnValue:
 
 
 def _return_to_company(message: LazyMessage, member_id: str) -> ResponseReturnValue:
-    return flash_and_redirect(message, "members.show", member_id=member_id)
+    """Flash *message*, and return to the ``back`` argument or else the company's page."""
+    flash_message(message)
+    return redirect(
+        validate_local_path(request.args.get("back")) or url_for("members.show", member_id=member_id), 303
+    )
 
 
 def _render(
@@ -255,7 +260,12 @@ def _render(
         member=member,
         form=form,
         entry=entry,
-        action=url_for(request.endpoint or "", member_id=member_id, person=entry.id if entry else None),
+        action=url_for(
+            request.endpoint or "",
+            member_id=member_id,
+            person=entry.id if entry else None,
+            back=request.args.get("back"),
+        ),
         signed=[one.stage for one in signatures if entry and address_key(one.email) == entry.key],
         **context,
     )

@@ -122,19 +122,26 @@ def request_signer(
 
 
 def _suggest_correction(signer: overview.SignerView, form: SignerForm) -> _Correction | None:
-    """Return a correction for staff to confirm, if the form has the signer's name at a new address."""
+    """Return a correction for staff to confirm, if the form has a new address and names nobody else."""
     act, current = current_actor(), signer.request
     if current is None or form.keep_copied.data or not act.may(Permission.member_edit):
         return None
-    key = address_key(current.email)
-    if key == address_key(form.email.data.strip()) or not is_same_person_name(
-        current.name, form.name.data or ""
-    ):
+    key, name = address_key(current.email), (form.name.data or "").strip()
+    # Older clients omit the button, and expect a request without a name to be sent at once.
+    may_be_same = is_same_person_name(current.name, name) if name else "send" in request.form
+    if key == address_key(form.email.data.strip()) or not may_be_same:
         return None
     company_id = db.fetch(get_company_id, current.member_id)
     cases = db.fetch(holders.list_held_cases, company_id, act.at)
+    # The company's page offers to void what the old address signed.
+    signed = {address_key(one.email) for one in db.fetch(holders.list_unissued_signatures, company_id)}
     return _Correction(
-        url_for("desk.correct_person", member_id=company_id, person=get_person_entry_id(company_id, key)),
+        url_for(
+            "desk.correct_person",
+            member_id=company_id,
+            person=get_person_entry_id(company_id, key),
+            back=None if key in signed else _get_return_path(signer.stage),
+        ),
         [held.stage.campaign_id for held in cases if address_key(held.person.email) == key],
     )
 
