@@ -69,6 +69,10 @@ test: test-setup ## the fast tests, which need only Python [ARGS="tests/jobs"] [
 test-integration: test-setup ## the slow tests, and those that need a browser, PostgreSQL or other programs [ARGS=…] [SEED=1]
 	@$(PYTEST) -m integration $(ARGS)
 
+.PHONY: test-container
+test-container: test-setup ## build the container image and use it; needs root and Buildah [RENSHO_TEST_PULL=no]
+	@RENSHO_SOAK=short RENSHO_NO_SKIP=yes $(BIN)/python -m pytest -v --tb=short --timeout=3600 tests/deploy/test_container.py $(ARGS)
+
 # Measure child processes too, whatever their working directory.
 MEASURED = COVERAGE_PROCESS_START=$(CURDIR)/pyproject.toml COVERAGE_FILE=$(CURDIR)/.coverage
 BRANCHES = $(BIN)/coverage json -q -o - | $(BIN)/python -c 'import json, sys; \

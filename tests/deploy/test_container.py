@@ -1,0 +1,172 @@
+"""Build the container image and use it as docs/deployment.md describes: ``make test-container``."""
+
+import json
+import re
+import ssl
+from collections.abc import Iterator
+from pathlib import Path
+from urllib.request import Request, urlopen
+
+import pyotp
+import pytest
+
+from deploy.loopback import wait_until
+from portal.config import ROOT
+from tests.deploy.container_image import ImageStore, build_image, prepare_base_images, run_program
+from tests.deploy.container_runner import Deployment
+from tests.support.audit.wishes import Wishes
+from tests.support.scenarios.browser_journey import Journey
+from tests.support.servers import RunningPortal, free_port, launch_browser
+from tests.support.tiers import PATIENCE
+
+pytestmark = pytest.mark.soak
+
+DATA, CADDYFILE = "/var/lib/rensho", "/opt/rensho/deploy/Caddyfile"
+RELEASE_0_6 = ROOT / "tests/upgrade/baselines/89b999c1"
+SIGNER = "aiko@harbour.example"
+
+
+@pytest.fixture(scope="module")
+def store(pytestconfig) -> ImageStore:
+    store, origin = prepare_base_images()
+    with pytestconfig.pluginmanager.get_plugin("capturemanager").global_and_fixture_disabled():
+        print(f"\nBase images: {origin}")
+    build_image(store)
+    return store
+
+
+@pytest.fixture
+def deployment(store, tmp_path: Path) -> Deployment:
+    port = free_port()
+    env = {
+        "PORT": str(port),
+        "RENSHO_BASE_URL": f"http://localhost:{port}",
+        "RENSHO_BACKUP_DIR": "/backups",
+        "RENSHO_BACKUP_PASSPHRASE": "lanterns along the quay",
+    }
+    deployment = Deployment(store, tmp_path, env, {})
+    deployment.create_volume("data", DATA)
+    deployment.create_volume("backups", "/backups")
+    return deployment
+
+
+@pytest.fixture
+def browser() -> Iterator:
+    with launch_browser("--ignore-certificate-errors") as browser:
+        yield browser
+
+
+def read_default_command(deployment: Deployment) -> list[str]:
+    """Return the image's command, changed to listen on loopback."""
+    *command, option, address = deployment.read_image_config()["Cmd"]
+    assert (option, address) == ("--host", "0.0.0.0")
+    return [*command, option, "127.0.0.1"]
+
+
+def configure_caddy(deployment: Deployment) -> None:
+    """Set a host name, and confine the image's Caddyfile to loopback and internal certificates."""
+    before, after = deployment.run("cat", CADDYFILE).split("\tadmin off\n")
+    options = ["admin off", "local_certs", "skip_install_trust", "default_bind 127.0.0.1"]
+    confined = deployment.mounts[CADDYFILE] = deployment.folder / "Caddyfile"
+    confined.write_text("\n".join([before, *options, f"http_port {free_port()}", after]))
+    confined.chmod(0o644)
+    host = f"localhost:{free_port()}"
+    deployment.env.update(RENSHO_HOST=host, RENSHO_BASE_URL=f"https://{host}")
+
+
+def wait_for_certificate(deployment: Deployment) -> str:
+    """Wait until Caddy serves the portal with a certificate from the volume's authority, and return it."""
+    root = deployment.mounts[DATA] / "tls/caddy/pki/authorities/local/root.crt"
+    url = deployment.env["RENSHO_BASE_URL"]
+
+    def is_serving() -> bool:
+        try:
+            with urlopen(f"{url}/healthz", context=ssl.create_default_context(cafile=root), timeout=PATIENCE):
+                return True
+        except OSError:
+            return False
+
+    wait_until("Caddy", is_serving, PATIENCE)
+    return ssl.get_server_certificate(("localhost", int(url.rpartition(":")[2])))
+
+
+def start_journey(browser, deployment: Deployment, log: Path) -> Journey:
+    portal = RunningPortal(deployment.env["RENSHO_BASE_URL"], deployment.mounts[DATA], log.read_text())
+    return Journey(browser, portal, deployment.folder, "en", Wishes(), plain=True)
+
+
+def assert_genuine(journey: Journey, letter: Path) -> None:
+    recipient = journey.add_user("clerk@commission.example")
+    recipient.open(f"{journey.portal.url}/verify")
+    recipient.page.locator("input[type=file]").set_input_files(letter)
+    recipient.press("Verify file")
+    recipient.see("This file is genuine.")
+
+
+def test_image_runs_as_a_user_who_cannot_change_the_code(deployment):
+    assert deployment.run("id", "--user") == "10001"
+    assert deployment.run("find", "/opt/rensho", "-writable") == ""
+
+
+def test_default_command_serves_both_languages_and_passes_the_health_check(deployment):
+    _, *health_check = deployment.read_image_config()["Healthcheck"]["Test"]
+    with deployment.serve(*read_default_command(deployment)) as log:
+        deployment.run(*health_check)
+        link = re.search(r"http://\S+/setup/\S+", log.read_text())[0]
+        for language, label in (("en", "Choose a password"), ("ja", "パスワード")):
+            with urlopen(Request(link, headers={"Accept-Language": language}), timeout=PATIENCE) as response:
+                assert label in response.read().decode()
+    with pytest.raises(pytest.fail.Exception, match="Connection refused"):
+        deployment.run(*health_check)
+
+
+@pytest.mark.browser
+def test_letter_issued_over_tls_survives_a_restart_and_a_restore(deployment, browser, tmp_path: Path):
+    configure_caddy(deployment)
+    letter = tmp_path / "letter.pdf"
+    with deployment.serve("deploy/standalone.sh") as log:
+        certificate = wait_for_certificate(deployment)
+        journey = start_journey(browser, deployment, log)
+        secretary = journey.set_up()
+        journey.send_letter(secretary, [SIGNER])
+        journey.sign(SIGNER)
+        assert "Harbour Press" in journey.countersign(secretary)
+
+    with deployment.serve("deploy/standalone.sh") as log:
+        assert wait_for_certificate(deployment) == certificate
+        secretary.page.reload()
+        copy = secretary.download("Download letter (PDF)", tmp_path / "copy.pdf")
+        assert copy.read_bytes() == letter.read_bytes()
+        assert_genuine(journey, letter)
+        assert "/setup/" not in log.read_text()
+
+    deployment.run("rensho", "backup", "/backups/manual.rensho")
+    deployment.create_volume("recovered", DATA)
+    deployment.run("rensho", "restore", "/backups/manual.rensho", "--recover")
+    with deployment.serve("deploy/standalone.sh") as log:
+        wait_for_certificate(deployment)
+        assert_genuine(journey, letter)
+        assert "/setup/" not in log.read_text()
+    assert [problem for user in journey.users for problem in user.problems] == []
+
+
+@pytest.mark.browser
+def test_data_folder_of_release_0_6_is_upgraded_on_start(deployment, browser, tmp_path: Path):
+    manifest = json.loads((RELEASE_0_6 / "manifest.json").read_text("utf-8"))
+    account = manifest["people"]["staff"]
+    run_program("tar", "--extract", "--file", RELEASE_0_6 / "snapshot.tar.xz", "--directory", tmp_path)
+    run_program("chown", "--recursive", "10001", deployment.mounts[DATA])
+
+    with deployment.serve(*read_default_command(deployment)) as log:
+        journey = start_journey(browser, deployment, log)
+        staff = journey.add_user(account["email"])
+        staff.open(f"{journey.portal.url}/sign-in")
+        staff.page.locator("form:has([type=password]) [name=email]").fill(account["email"])
+        staff.enter_credential("Password", manifest["password"])
+        staff.press("Sign in")
+        staff.enter_credential("Code from your authenticator app", pyotp.TOTP(account["totp"]).now())
+        staff.press("Continue")
+        for path, name in manifest["downloads"].items():
+            download = staff.page.request.get(journey.portal.url + path)
+            assert download.body() == (tmp_path / "downloads" / name).read_bytes(), path
+        assert_genuine(journey, tmp_path / "downloads/letter.addressee.pdf")
