@@ -70,10 +70,20 @@ def person_disable(email: str) -> None:
 
     Its sessions end at once, its roles are suspended, and it cannot sign in.
     """
+    from portal import db
     from portal.members import service as members
 
     _run_for_person(email, members.disable_person)
     print_message(msg("Account disabled: %(email)s", email=email))
+    association = db.fetch(members.find_association, None)
+    if association and association.contact.lower() == email.strip().lower():
+        print_message(
+            msg(
+                "%(email)s is also the association’s reply-to address, which is printed on letters. "
+                "If this person is leaving, change it under Settings → Association details.",
+                email=email,
+            )
+        )
 
 
 @person.command("enable")

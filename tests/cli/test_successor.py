@@ -94,3 +94,13 @@ def test_invitation_that_could_not_work_is_rejected(app, leaver):
 def test_only_the_operator_can_obtain_a_link(database):
     with pytest.raises(NotFound):
         db.run(invite_administrator, make_actor(Role.administrator), email=SUCCESSOR, name="")
+
+
+@pytest.mark.variation
+def test_disabling_mentions_the_reply_to_address_only_if_it_is_the_users(app, leaver):
+    details = {"names": {"en": "Alliance"}, "code": "AL", "address": {"en": ["1 Example Street"]}}
+    db.run(members.set_association, system_actor(datetime.now(UTC)), **details, contact=LEAVER)
+    add_staff(SUCCESSOR, Role.administrator)
+    add_staff("counsel@alliance.example", Role.counsel)
+    assert "reply-to" not in run(app, "person", "disable", "counsel@alliance.example").output
+    assert "reply-to" in run(app, "person", "disable", LEAVER.upper()).output

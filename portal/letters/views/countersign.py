@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from portal import db
 from portal.core.i18n.messages import LazyMessage
-from portal.core.permissions import Permission
+from portal.core.permissions import Permission, Role
 from portal.drafting.readiness.context import CheckResult, Severity
 from portal.letters import service
 from portal.letters.dto import IssueView
@@ -14,7 +14,9 @@ from portal.letters.preflight import publication
 from portal.letters.preflight import service as preflight
 from portal.letters.preflight.contents import LetterContents
 from portal.letters.views.base import bp
+from portal.members import service as members
 from portal.signoffs.dto import RoundView
+from portal.signoffs.rounds.frame import list_changed_association_keys
 from portal.signoffs.views.countersign import OfficerAction
 from portal.web.context import current_actor
 from portal.web.installation import current_installation
@@ -49,6 +51,8 @@ class _CountersignPanel:
     may_send_back: bool
     has_issuing_form: bool
     lists_signatures: bool
+    lacks_officers: bool
+    changed_association_keys: list[str]
 
 
 @bp.app_template_global("build_countersign_panel")
@@ -60,6 +64,8 @@ def _build_countersign_panel(
     may_sign = bool(action and not action.has_signed and not action.objection)
     may_issue = is_complete and bool(issue_form) and current_actor().may(Permission.letter_issue)
     stops = {finding.code for finding in findings if finding.standing == Severity.stop}
+    officers = {seat.person_id for seat in db.fetch(members.list_active_seats, None, Role.officer)}
+    signed = {signature.person_id for signature in countersigning.signatures} if countersigning else set()
     return _CountersignPanel(
         is_complete=is_complete,
         is_blocked=bool(stops - {"overdue", "passage"}),
@@ -68,6 +74,8 @@ def _build_countersign_panel(
         may_send_back=bool(action and countersigning),
         has_issuing_form=may_issue or bool(may_sign and action and action.issues),
         lists_signatures=bool(countersigning and countersigning.signatures) or view.officers_needed > 1,
+        lacks_officers=len(officers | signed) < view.officers_needed,
+        changed_association_keys=db.fetch(list_changed_association_keys, view.frame),
     )
 
 

@@ -154,6 +154,9 @@ def seat(seat_id: str) -> ResponseReturnValue:
         form=form,
         end_form=ending,
         sent=submitted,
+        may_appoint_self=view.person_id == act.person_id
+        and Role.officer in view.granted
+        and not db.read(members.get_self_appointment_error, act),
         seat=view,
         problems=submitted.problems,
         claims=db.read(members.list_seat_claims, act, seat_id=seat_id),

@@ -33,6 +33,11 @@ from portal.web.installation import current_settings
 from portal.web.responses import flash_and_redirect
 
 
+@bp.app_template_global("find_association")
+def _find_association() -> members.AssociationView | None:
+    return db.read(members.find_association, current_actor())
+
+
 @route(bp, "/settings", Permission.member_read)
 def settings() -> ResponseReturnValue:
     """List the settings pages that the user may open."""

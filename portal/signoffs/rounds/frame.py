@@ -232,6 +232,14 @@ def has_changed_addressee(session: Session, view: RoundView, letter: LetterView)
     return bool(list_changed_parts(view.frame, {**view.frame, "addressee": current}))
 
 
+def list_changed_association_keys(session: Session, frame: Mapping[str, Any]) -> list[str]:
+    """Return the keys of `describe_association` that changed since *frame*. A supplement has none."""
+    if "supplements" in frame:
+        return []
+    frozen, current = frame["association"], describe_association(session)
+    return [key for key in frozen | current if frozen.get(key) != current.get(key)]
+
+
 def list_changed_exhibits(session: Session, campaign_id: str, frame: Mapping[str, Any]) -> list[int]:
     """Return the numbers of the exhibits added, edited or removed since *frame*. A supplement has none."""
     if "supplements" in frame:
