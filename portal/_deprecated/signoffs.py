@@ -11,8 +11,10 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor
+from portal.core.assurance import Assurance
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
+from portal.members import service as members
 from portal.signoffs.answers.participation import get_own_stage, join_letter
 from portal.signoffs.answers.service import NewSignoff, record_signoff
 from portal.signoffs.consents import Consents, Naming
@@ -25,6 +27,7 @@ from portal.signoffs.preconditions import (
     SubmissionRef,
     get_current_submission,
 )
+from portal.signoffs.requests.accounts import has_two_person_rule
 from portal.signoffs.requests.links import (
     Purpose,
     get_stage_names,
@@ -152,3 +155,20 @@ def copy_for_signing(session: Session, act: Actor, *, round_id: str, shown: str)
 def has_started_list(campaign_id: str) -> bool:
     """Return True if the user's company has a list of its own in the case, even an unsubmitted one."""
     return db.fetch(has_own_list, campaign_id, current_actor().member_id or "")
+
+
+def list_account_rules(session: Session, assurance: Assurance) -> list[LazyMessage]:
+    """Explain each setting in force that needs signers to have accounts."""
+    rules = []
+    if assurance is Assurance.strict:
+        rules.append(msg("Signers need accounts, because the “Strict” assurance level applies."))
+    elif members.get_association(session).second_factor_for_all:
+        rules.append(msg("Signers need accounts, because two-step verification is required for everyone."))
+    if has_two_person_rule(session):
+        rules.append(
+            msg(
+                "Each company needs two people with accounts, because a colleague must prepare the answer "
+                "before it is signed."
+            )
+        )
+    return rules

@@ -82,7 +82,7 @@ def _email_invitations(session: Session, act: Actor, campaign: Campaign, member_
         "campaign_id": campaign.id,
         "collects_works": campaign.collects_works,
     }
-    seats = chain.from_iterable(members.get_active_seats_by_member(session, member_ids).values())
+    seats = chain.from_iterable(members.get_active_seats_by_member(session, member_ids, *Role).values())
     emails = (CompanyEmail(f"campaigns/invited:{campaign.id}:{seat.id}", seat, context) for seat in seats)
     email_company(session, act, "campaigns/invited", emails)
 

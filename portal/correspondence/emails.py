@@ -95,7 +95,7 @@ def notify_member(
                 copy_contact=False,
             )
     # The company uses only accounts, or its signer was last asked about a draft, which has no round.
-    seats = members.list_active_seats(session, member_id, *roles)
+    seats = members.list_active_seats(session, member_id, *(roles or Role))
     notify_people(session, act, [*seats, *signers], template=template, about=new_id(), context=context)
     return bool(seats or signers)
 

@@ -10,6 +10,7 @@ from sqlalchemy.orm import Session
 from portal.campaigns import service as campaigns
 from portal.campaigns.member_emails import list_link_holders, notify_people
 from portal.core.actor import Actor
+from portal.core.permissions import Role
 from portal.members import service as members
 
 
@@ -35,7 +36,7 @@ def notify_revision_published(
     joined_ids = [member_id for member_id, state in states.items() if state == "joined"]
     active_ids = [member_id for member_id, state in states.items() if state in {"invited", "joined"}]
     reader_ids = active_ids if letter_id else joined_ids
-    seats = chain.from_iterable(members.get_active_seats_by_member(session, reader_ids).values())
+    seats = chain.from_iterable(members.get_active_seats_by_member(session, reader_ids, *Role).values())
     holders = list_link_holders(session, campaign_id, active_ids) if letter_id else ()
     signers = [
         holder

@@ -26,7 +26,7 @@ from portal.letters.preflight.planned import build_planned_snapshot
 from portal.letters.record import editions, images
 from portal.letters.record import schema as records
 from portal.members import service as members
-from portal.members.invitations.signers import has_account, list_removed_users
+from portal.members.invitations.signers import list_removed_users
 from portal.notifications.daily_limit import count_sendable_today
 from portal.notifications.mailer import Mailer
 from portal.sending.matching import Match, build_member_row, match_signers
@@ -34,7 +34,7 @@ from portal.sending.signers import Signer
 from portal.signoffs import consents, tally
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.receipts.document import DisplayedDigests
-from portal.signoffs.requests.accounts import has_two_person_rule, list_account_rules
+from portal.signoffs.requests.accounts import has_two_person_rule
 from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.rounds import frame, preflight, readiness
 from portal.signoffs.rounds.preview import RoundTerms
@@ -248,15 +248,12 @@ def check_review(
 
 
 def _check_accounts(session: Session, review: Review) -> Iterator[readiness.CheckResult]:
-    """Warn about each setting under which a personal link and an emailed code are not enough."""
-    rules = list_account_rules(session, frame.get_assurance(review.frame)) if review.matches else []
-    if (
-        rules
-        and not has_two_person_rule(session)
-        and all(has_account(session, match.signer.email) for match in review.matches)
-    ):
-        return
-    for rule in rules:
+    """Warn about the two-person rule, under which the invited signer cannot answer alone."""
+    if review.matches and has_two_person_rule(session):
+        rule = msg(
+            "Each company needs two people with accounts, because a colleague must prepare the answer "
+            "before it is signed."
+        )
         message = msg("%(rule)s Signers who have no account will be invited to create one.", rule=rule)
         yield readiness.CheckResult("accounts", readiness.Severity.mind, message)
 

@@ -302,11 +302,12 @@ def test_raising_campaign_to_strict_blocks_works_but_not_receipt_for_code_sessio
     ("setting", "warning", "role"),
     [("two_people", "a colleague must prepare", "manager"), ("second_factor_for_all", "two-step", "viewer")],
 )
-def test_review_warns_and_sending_invites_when_a_setting_needs_accounts(app, letter, setting, warning, role):
+def test_sending_invites_when_a_setting_needs_accounts(app, letter, setting, warning, role):
     configure(**{setting: True})
     terms = signoffs.RoundTerms(letter.staff.at + timedelta(days=7))
     checks = db.read(sending.check_review, letter.staff, review=letter.review(), rule="1", terms=terms)
-    assert any(warning in check.located_message.render("en") for check in checks)
+    warns = any(warning in check.located_message.render("en") for check in checks)
+    assert warns == (setting == "two_people")
     letter.send()
     assert [role in str(roles) for roles in letter.column("SELECT roles FROM invitation")] == [True, True]
     assert Visitor(app).follow("Set up your account").status == 200

@@ -7,25 +7,27 @@ import pytest
 
 from portal import db
 from portal.core.assurance import Assurance
+from portal.core.permissions import Role
 from portal.drafting.imports.reader import import_text
 from portal.members import service as members
 from portal.members.invitations.contacts import invite_contacts
+from portal.members.invitations.overview import JoinState, get_join_statuses
 from portal.members.setup.settings import change_assurance
 from portal.notifications.outbox import PERSONAL_LINK_KEY
 from portal.sending import service as sending
-from portal.signoffs import service as signoffs
 from portal.signoffs.emails import build_link_secret
 from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.recipients import list_letter_signers
-from portal.signoffs.requests.service import renew_link
+from portal.signoffs.requests.service import renew_link, request_signature
 from portal.signoffs.rounds.extension import extend_round
 from tests.sending.link_visitor import JANE, Visitor, find_last, read_mail
 from tests.sending.review_page import open_review, site  # noqa: F401 - a fixture
 from tests.sending.test_record_answer import ACME, add_colleague
 from tests.signoffs.requests.helpers import PASSWORD, anonymous_actor, configure
-from tests.support.scenarios.office import LETTER, LINES
+from tests.support.scenarios.office import LETTER
+from tests.support.scenarios.status_page import Status
 
-ONLY_JANE = LINES.splitlines()[0]
+KAI = "kai@acme.example"
 
 
 @pytest.fixture
@@ -129,24 +131,13 @@ def test_declined_invitation_needs_no_attention_after_a_new_one(office, vote):
     assert not db.read(members.list_invitations_needing_action, office.staff)
 
 
-@pytest.mark.variation
-def test_review_mentions_accounts_only_if_a_signer_has_none(office, vote):
-    enrol(find_token())
-    start_next_letter(office)
-    terms = signoffs.RoundTerms(vote.deadline)
-    for lines, warns in ((LINES, True), (ONLY_JANE, False)):
-        checks = db.read(
-            sending.check_review, office.staff, review=office.review(lines), rule="1", terms=terms
-        )
-        assert any("need accounts" in check.located_message.render("en") for check in checks) == warns
-
-
 @pytest.mark.parametrize("level", ["standard", "strict"])
 def test_review_says_that_staff_declare_authority_only_at_strict(site, level):  # noqa: F811
     configure(assurance=level)
     page = open_review(site)
     assert ("you declare that each signer you invite" in page) == (level == "strict")
     assert "staff declare or verify their signing authority" in page
+    assert "Signers need accounts, because" not in page
 
 
 @pytest.mark.variation
@@ -155,3 +146,65 @@ def test_older_link_offers_a_new_one_that_enrols(app, office, vote):
     db.run(renew_link, anonymous_actor(), token=first)
     assert "Email me a new link" in client.get(f"/sign/{first}").text
     assert can_enrol(find_token())
+
+
+@pytest.mark.variation
+def test_replaced_invitation_points_to_the_newer_email(app, office):
+    configure(assurance="strict")
+    db.run(
+        members.invite_person,
+        office.staff,
+        email=JANE,
+        name="Jane Smith",
+        roles=[Role.viewer],
+        member_id=office.members[ACME],
+    )
+    link = find_last(JANE, r"/invitation/[\w-]+")
+    assert "Valid until" in app.test_client().get(link).text
+    office.send()
+    page = app.test_client().get(link).text
+    assert ("newer email" in page, "Valid until" in page) == (True, False)
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("level", ["standard", "strict"])
+def test_link_offers_handing_over_only_at_standard(app, office, level):
+    configure(assurance=level)
+    office.send()
+    text = Visitor(app).text
+    assert ("can hand over" in text) == ("Ask someone else" in text) == (level == "standard")
+
+
+def refer_to_kai(office):
+    db.run(members.redirect_invitation, anonymous_actor(), token=find_token(), name="Kai Sato", email=KAI)
+    return db.read(members.list_invitations_needing_action, office.staff)[0].id
+
+
+@pytest.mark.variation
+def test_referral_of_a_letter_leads_to_change_signer_which_settles_it(app, office, vote):
+    invitation_id, status = refer_to_kai(office), Status(app, office)
+    target = {"letter_id": office.letter.id, "member_id": office.members[ACME]}
+    for path in ("/", status.path, f"/invitations/{invitation_id}"):
+        page = status.client.get(path).text
+        assert "/drafts/{letter_id}/signers/{member_id}".format(**target) in page
+        assert "Invite suggested colleague" not in page
+    db.run(request_signature, office.staff, name="Kai Sato", email=KAI, **target)
+    assert not db.read(members.list_invitations_needing_action, office.staff)
+
+
+@pytest.mark.variation
+def test_user_without_a_role_in_effect_is_not_emailed(office, vote):
+    db.run(members.invite_referred_colleague, office.staff, invitation_id=refer_to_kai(office))
+    enrol(find_last(KAI, r"/invitation/([\w-]+)"))
+    before, later = read_mail(KAI), vote.deadline + timedelta(days=3)
+    db.run(extend_round, office.staff, round_id=vote.id, deadline=later, reason="Leave", shown=vote.deadline)
+    assert read_mail(KAI) == before
+    assert not db.fetch(members.list_member_recipients, office.members[ACME])
+
+
+@pytest.mark.variation
+def test_address_that_was_sent_two_letters_has_one_state(office, vote):
+    start_next_letter(office)
+    office.send()
+    status = db.read(get_join_statuses, office.staff)[office.members[ACME]]
+    assert [person.state for person in status.people if person.email == JANE] == [JoinState.invited]

@@ -313,7 +313,7 @@ def notify_author(
     author = address_key(identity.get_people(session, [row.written_by])[row.written_by].email)
     holders = list_link_holders(session, letter.campaign_id, [row.member_id])
     people: list[members.SeatView | LinkHolder] = [
-        *members.list_active_seats(session, row.member_id),
+        *members.list_active_seats(session, row.member_id, *Role),
         *sorted(holders, key=lambda holder: holder.letter_id != letter.id),
     ]
     path = build_passage_path(row.revision_id, (row.section_id, row.block_id))

@@ -154,6 +154,8 @@ def _describe_procedure(letter: LayoutContext) -> Iterator[tuple[str, str]]:
     kind = (
         "emailed_code" if letter.layout >= 8 and summary["assurance"] == "standard" else summary["assurance"]
     )
+    if kind == "strict" and letter.layout >= 10:
+        kind = "strict_declared"
     level = multilingual_label(f"assurance_{kind}", languages, "\n")
     yield multilingual_label("assurance", languages, "\n"), level
     if sender := summary["sender"]:

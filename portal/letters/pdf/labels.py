@@ -303,6 +303,12 @@ LAYOUT_5_WORDS: Mapping[str, Mapping[str, str]] = {
         "en": "Strict: signers need a second factor or single sign-on. Staff verify their authority.",
         "ja": "厳格：署名には二要素認証又はシングルサインオンが必要です。署名権限は事務局が確認します。",
     },
+    "assurance_strict_declared": {
+        "en": "Strict: signers need a second factor or single sign-on. "
+        "Staff declare or verify their authority.",
+        "ja": "厳格：署名には二要素認証又はシングルサインオンが必要です。"
+        "署名権限は事務局が申告又は確認します。",
+    },
     "sent_by": {"en": "Sent for signature by", "ja": "署名の依頼者"},
     "sender_countersigned": {
         "en": "The same person sent the letter for signature and countersigned it.",

@@ -10,6 +10,7 @@ from portal.core.i18n.messages import LANGUAGES, msg, multilingual_message
 from portal.letters.preflight.findings import Finding
 from portal.members.member_merge import map_merged_ids
 from portal.members.names import printed_name
+from portal.members.registry.membership import list_former_ids
 from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.rounds.preflight import PlannedLetter
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
@@ -25,7 +26,8 @@ def check_dropped_members(session: Session, planned: PlannedLetter) -> Iterator[
         for line in get_roll(session, rounds[0].id)
         if merged.get(line.member_id, line.member_id) not in member_ids
     ]
-    if not dropped:
+    former_ids = list_former_ids(session) if dropped else ()
+    if not (dropped := [line for line in dropped if line.member_id not in former_ids]):
         return
     names = {code: "; ".join(printed_name(line.names, code) for line in dropped) for code in LANGUAGES}
     message = msg(

@@ -96,11 +96,21 @@ def get_join_statuses(session: Session, act: Actor) -> dict[str, JoinStatus]:
         if joined_at and is_standard:
             # The invitation of a contact who joined with a code stays open, but awaits nothing.
             rest = [person for person in people[member_id] if not person.is_only_to_join]
-            people[member_id] = [_Progress(JoinState.joined, email), *rest]
+            people[member_id] = [_Progress(JoinState.joined, email), *_keep_first_per_address(rest)]
+        else:
+            people[member_id] = _keep_first_per_address(people[member_id])
         main = _choose_main(people[member_id], email)
         others = tuple(person for person in people[member_id] if person.is_pending and person is not main)
         statuses[member_id] = JoinStatus(email, main, others, names or {})
     return statuses
+
+
+def _keep_first_per_address(people: Sequence[_Progress]) -> list[_Progress]:
+    """Drop older states of the same address, which has an invitation for each letter that it was sent."""
+    first: dict[str, _Progress] = {}
+    for person in people:
+        first.setdefault(address_key(person.email), person)
+    return list(first.values())
 
 
 def _choose_main(people: Sequence[_Progress], contact_email: str) -> _Progress:
@@ -129,7 +139,7 @@ def _load_progress(session: Session, at: datetime) -> defaultdict[str | None, li
         Invitation.roles,
         outbox.select_message_state(INVITATION_MESSAGE_KEY).label("message_state"),
     ).where(Invitation.state.not_in([InvitationState.accepted, InvitationState.revoked]))
-    for row in session.execute(invitations.order_by(Invitation.id.desc())):
+    for row in session.execute(invitations.order_by(Invitation.sent_at.desc(), Invitation.id.desc())):
         is_only_to_join = row.for_contact and not row.roles
         people[row.member_id].append(
             _Progress(_get_state(row, at), row.email, row.id, row.sent_at, row.for_contact, is_only_to_join)

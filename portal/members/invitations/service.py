@@ -277,11 +277,12 @@ def insert_invitation(
     )
     session.add(row)
     session.flush()
-    if by_staff:  # Inviting someone again deals with their earlier refusal.
-        declined = sa.update(Invitation).filter_by(
-            member_id=member_id, email_key=row.email_key, state=InvitationState.declined, settled_at=None
+    if by_staff:  # Inviting someone deals with their earlier refusal, and with a referral to them.
+        answered = sa.update(Invitation).where(
+            ((Invitation.email_key == row.email_key) & (Invitation.state == InvitationState.declined))
+            | (sa.func.lower(Invitation.named_email) == row.email.lower())
         )
-        session.execute(declined.values(settled_at=act.at))
+        session.execute(answered.filter_by(member_id=member_id, settled_at=None).values(settled_at=act.at))
     log.append(session, act, "members:invitation:sent", row.id, {"member": member_id, "roles": row.roles})
     return row, token
 

@@ -169,17 +169,6 @@ def _select_staff_seats() -> sa.Executable:
     return query.order_by(Seat.print_position.nulls_last(), Seat.id)
 
 
-@db.prepared_query
-def _select_recipients(member_id: str) -> sa.Executable:
-    person = identity.people_subquery("seated")
-    return (
-        sa.select(Seat.id, person.c.email, person.c.language, person.c.name, Member.names)
-        .where(person.c.id == Seat.person_id, Member.id == Seat.member_id)
-        .where(Seat.member_id == member_id, _IS_ACTIVE, ~person.c.disabled)
-        .order_by(Seat.id)
-    )
-
-
 def list_person_seats(session: Session, person_id: str) -> tuple[SeatView, ...]:
     """Return a person's active seats, oldest first."""
     return _build_views(session, _select_by_person(session, person_id))
@@ -234,8 +223,11 @@ def list_active_seats(session: Session, member_id: str | None, *roles: Role) -> 
 
 
 def list_member_recipients(session: Session, member_id: str) -> tuple[Recipient, ...]:
-    """Return the email recipients at a member: the same people as `list_active_seats`."""
-    return tuple(Recipient(*row) for row in _select_recipients(session, member_id))
+    """Return the email recipients at a member: its active users who have a role in effect."""
+    return tuple(
+        Recipient(seat.id, seat.email, seat.language, seat.person_name, seat.member_names or {})
+        for seat in list_active_seats(session, member_id, *Role)
+    )
 
 
 def get_active_seats_by_member(

@@ -103,6 +103,18 @@ def get_last_job_title(session: Session, letter_id: str, member_id: str, person_
     return next((row.act["job_title"] for row in rows if "job_title" in row.act), "")
 
 
+def get_job_title_in_any_case(session: Session, member_id: str, person_id: str | None) -> str:
+    """Return the job title that a person last entered when signing for the company, or ""."""
+    rows = _query_own_approvals(session, member_id, person_id)
+    return next((row.act["job_title"] for row in rows if "job_title" in row.act), "")
+
+
+@db.prepared_query
+def _query_own_approvals(member_id: str, person_id: str | None) -> sa.Executable:
+    query = sa.select(Signoff.act).filter_by(member_id=member_id, person_id=person_id)
+    return query.where(Signoff.decision.in_(APPROVALS)).order_by(Signoff.id.desc())
+
+
 def get_recorded_job_title(session: Session, letter_id: str, member_id: str, name: str) -> str:
     """Return the job title in the case's last approval that staff recorded for the person *name*, or ""."""
     for row in _list_signatures(session, letter_id, member_id):
@@ -118,8 +130,7 @@ def get_last_given_name(session: Session, member_id: str, person_id: str | None)
     Only a name that its reader gave counts. One that staff gave may be that of someone who has gone.
     """
     unnamed_ids = set(session.scalars(sa.select(SignatureRequest.id).filter_by(member_id=member_id, name="")))
-    query = sa.select(Signoff.act).filter_by(member_id=member_id, person_id=person_id)
-    for document in session.scalars(query.where(Signoff.decision.in_(APPROVALS)).order_by(Signoff.id.desc())):
+    for (document,) in _query_own_approvals(session, member_id, person_id):
         if document["evidence"].get("signature_request", {}).get("id") in unnamed_ids:
             return str(document["evidence"]["person"]["name"])
     return ""

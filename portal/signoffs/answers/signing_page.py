@@ -25,6 +25,7 @@ from portal.signoffs.answers.entry import PrintedEntry, build_entry, build_own_e
 from portal.signoffs.answers.featured import FeaturedSentence, find_featured_sentence
 from portal.signoffs.answers.history import (
     get_earlier_consents,
+    get_job_title_in_any_case,
     get_last_english_title,
     get_last_given_name,
     get_last_job_title,
@@ -271,12 +272,14 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
 def _suggest_titles(
     session: Session, act: Actor, view: RoundView, member_id: str, request: SignatureRequestView | None
 ) -> tuple[str, str]:
-    """Return the reader's job title and any translation: their last in the case, or else one on record."""
+    """Return the reader's job title and any translation: the last that they entered, or one on record."""
     seats = members.list_active_seats(session, member_id)
     account = next((dict(seat.title) for seat in seats if seat.person_id == act.person_id), {})
     requested = request.title if request and (act.grant or request.name == act.person_name) else ""
     title = (
         get_last_job_title(session, view.letter_id, member_id, act.person_id)
+        # Colleagues may share a mailbox, so for a code the request recalls the title by name.
+        or ("" if act.grant else get_job_title_in_any_case(session, member_id, act.person_id))
         or requested
         or get_recorded_job_title(session, view.letter_id, member_id, act.person_name)
         or get_localized_text(account, "ja" if "ja" in view.subject else "en")

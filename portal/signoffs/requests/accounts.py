@@ -10,7 +10,7 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.errors import Forbidden
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import msg
 from portal.core.permissions import POLICY, Permission, Role
 from portal.members import service as members
 from portal.members.invitations import signers
@@ -22,23 +22,6 @@ from portal.signoffs.requests.stage import Stage
 def has_two_person_rule(session: Session) -> bool:
     """Return True if one person must prepare a company's answer and another sign it."""
     return bool(members.get_association(session).settings.get("two_people"))
-
-
-def list_account_rules(session: Session, assurance: Assurance) -> list[LazyMessage]:
-    """Explain each setting in force that needs signers to have accounts."""
-    rules = []
-    if assurance is Assurance.strict:
-        rules.append(msg("Signers need accounts, because the “Strict” assurance level applies."))
-    elif members.get_association(session).second_factor_for_all:
-        rules.append(msg("Signers need accounts, because two-step verification is required for everyone."))
-    if has_two_person_rule(session):
-        rules.append(
-            msg(
-                "Each company needs two people with accounts, because a colleague must prepare the answer "
-                "before it is signed."
-            )
-        )
-    return rules
 
 
 def invite_as_needed(
@@ -78,6 +61,12 @@ def invite_if_stranded(session: Session, act: Actor, row: SignatureRequest, stag
         row.invitation_id = signers.invite_viewer(
             session, act, _to_invitee(row), keep=_list_other_invitations(session, stage)
         )
+
+
+def find_invitation_letter(session: Session, invitation_id: str) -> str | None:
+    """Return the id of the letter whose current request to sign came with the invitation, if any."""
+    query = sa.select(SignatureRequest.letter_id).filter_by(invitation_id=invitation_id, for_works=False)
+    return session.scalar(query.where(IS_CURRENT).order_by(SignatureRequest.id.desc()).limit(1))
 
 
 def _list_other_invitations(session: Session, stage: Stage) -> Collection[str]:

@@ -72,6 +72,7 @@ def list_round_recipients(
 
     A requested signer counts as a signatory, and has the request's id in place of a seat's. So has a copied
     colleague, who is included only *with_copies*. A former member is left out unless it has answered.
+    A user with no role in effect is left out, because they cannot open the letter.
     """
     unique_ids = set(member_ids)
     if roles and Role.signatory not in roles:
@@ -88,7 +89,9 @@ def list_round_recipients(
             members.Recipient(seat.id, seat.email, seat.language, seat.person_name, seat.member_names or {})
             for seat in seats
         )
-        for member_id, seats in members.get_active_seats_by_member(session, may_have_seats, *roles).items()
+        for member_id, seats in members.get_active_seats_by_member(
+            session, may_have_seats, *(roles or Role)
+        ).items()
     }
     names = members.member_names(session, may_have_seats & {row.member_id for row in signers})
     for row in signers:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from flask import Blueprint
+from flask import Blueprint, url_for
 from sqlalchemy.orm import Session
 
 from portal import db
@@ -20,6 +20,7 @@ from portal.core.list_annex import build_list_annex_text
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import order_languages
+from portal.members.dto import InvitationView
 from portal.signoffs import service
 from portal.signoffs.dto import DeadlineExtension, RoundView
 from portal.signoffs.forms.answers import (
@@ -30,6 +31,7 @@ from portal.signoffs.forms.answers import (
 )
 from portal.signoffs.quorum.page_wording import reword_rule
 from portal.signoffs.receipts.labels import CONSENT_LABELS, CONSENT_VALUE_LABELS
+from portal.signoffs.requests.accounts import find_invitation_letter
 from portal.signoffs.rounds.coalition import render_coalition_paragraph
 from portal.signoffs.rounds.frame import describe_signatory_order, get_assurance, has_schedule
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
@@ -155,3 +157,13 @@ def get_section_headings(act: Actor, revision_id: str) -> dict[str, str]:
         for language in (*document.languages, preferred)
         for section_id, title in document.get_section_titles(language).items()
     }
+
+
+@bp.app_template_global("change_signer_url")
+def _get_change_signer_url(invitation: InvitationView) -> str | None:
+    """Return the URL of "Change signer" if the invitation came with a letter, and the actor can use it."""
+    may_change = current_actor().may(Permission.round_remind)
+    letter_id = db.fetch(find_invitation_letter, invitation.id) if may_change else None
+    return letter_id and url_for(
+        "signoffs.request_signer", letter_id=letter_id, member_id=invitation.member_id
+    )

@@ -13,9 +13,11 @@ from portal.letters.pdf.certificate import _describe_procedure
         (7, "standard", "Standard: a personal link and an emailed code are enough"),
         (8, "standard", "Standard: a code emailed to the signer is enough"),
         (8, "strict", "Strict: signers need a second factor"),
+        (9, "strict", "Strict: signers need a second factor or single sign-on. Staff verify"),
+        (10, "strict", "Strict: signers need a second factor or single sign-on. Staff declare or verify"),
     ],
 )
-def test_layout_8_does_not_imply_a_personal_link(layout, level, start):
+def test_each_layout_keeps_its_description(layout, level, start):
     letter = SimpleNamespace(layout=layout, languages=("en",), record={"counted": {"assurance": level}})
     _label, description = next(_describe_procedure(letter))
     assert description.startswith(start)

@@ -6,10 +6,16 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.drafting import service as drafting
 from portal.drafting.follow_ups import create_follow_up_letter
+from portal.drafting.imports.reader import import_text
+from portal.members import service as members
+from portal.sending import service as sending
+from portal.signoffs.answers.history import get_job_title_in_any_case
 from portal.signoffs.requests import service as requests
+from tests.sending.link_visitor import Visitor
 from tests.signoffs.views.browsing import Page, open_link, sign
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.link_signer import EMAIL, get_answer, request_signer
+from tests.support.scenarios.office import LETTER, Office
 from tests.support.scenarios.voting_site import SIGN, open_vote_by_form
 
 pytestmark = pytest.mark.variation
@@ -46,6 +52,25 @@ def test_account_holders_title_is_checked_printed_and_offered_again(site, round_
     page.press("Approve and sign", title="Studio Head")
     assert get_answer(site, round_id).printed_entry["signer"]["title"] == {"en": "Studio Head"}
     assert open_signed_in(site, open_follow_up(site)).value("title") == "Studio Head"
+
+
+def test_account_holders_title_is_offered_in_another_case_but_not_by_its_link(site, round_id):
+    open_signed_in(site, round_id).press("Approve and sign", title="Studio Head", **CHOICES)
+    staff, signer = site.scenario.staff, site.member(0)
+    seat = next(
+        seat
+        for seat in db.fetch(members.list_active_seats, signer.member_id)
+        if seat.person_id == signer.person_id
+    )
+    imported, addressee = import_text(LETTER, markdown=True), {"names": {"en": "Treasury"}}
+    letter = db.run(sending.create_letter, staff, addressee=addressee, imported=imported)
+    company = next(iter(seat.member_names.values()))
+    view = Office(staff, {}, letter).send(f"{company}, {seat.person_name}, {seat.email}")
+    assert open_signed_in(site, view.id).value("title") == "Studio Head"
+    visitor = Visitor(site.app, seat.email)
+    assert "Studio Head" not in visitor.client.get(visitor.link).text
+    assert not db.fetch(get_job_title_in_any_case, signer.member_id, site.member(1).person_id)
+    assert not db.fetch(get_job_title_in_any_case, site.member(1).member_id, signer.person_id)
 
 
 def test_follow_up_shows_the_person_to_print_only_after_the_code(site, round_id):
