@@ -70,7 +70,7 @@ test-integration: test-setup ## the slow tests, and those that need a browser, P
 	@$(PYTEST) -m integration $(ARGS)
 
 .PHONY: test-container
-test-container: test-setup ## build the container image and use it; needs root and Buildah [RENSHO_TEST_PULL=no]
+test-container: test-setup ## build the container image and use it; needs root and Buildah [PULL_IMAGES=no]
 	@RENSHO_SOAK=short RENSHO_NO_SKIP=yes $(BIN)/python -m pytest -v --tb=short --timeout=3600 tests/deploy/test_container.py $(ARGS)
 
 # Measure child processes too, whatever their working directory.

@@ -54,14 +54,14 @@ class ImageStore:
 
 def prepare_base_images() -> tuple[ImageStore, str]:
     """Return a store that holds both base images, and a description of their origin."""
-    pull = os.environ.get("RENSHO_TEST_PULL") or "yes"
+    pull = os.environ.get("PULL_IMAGES") or "yes"
     if pull not in {"yes", "no"}:
-        pytest.fail(f"RENSHO_TEST_PULL is {pull!r}; use yes or no.", pytrace=False)
+        pytest.fail(f"PULL_IMAGES is {pull!r}; use yes or no.", pytrace=False)
     _require_package("buildah")
     if os.geteuid() != 0:
         pytest.skip("The container is untested: its tests need root.")
 
-    reason = "RENSHO_TEST_PULL=no"
+    reason = "PULL_IMAGES=no"
     if pull == "yes":
         store = _open_store("pulled")
         command = ("pull", "--quiet", "--policy=always")
