@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from typing import Any
+from dataclasses import dataclass, field
+from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
@@ -23,6 +23,9 @@ from portal.signoffs.sign_on.models import select_pending_count
 from portal.signoffs.supporters import Supporter
 from portal.works import service as works
 from portal.works.published_lists.service import count_unanswered, count_unchecked
+
+_SHORT_LIST: Final = 5
+_MAX_SHOWN_TITLES: Final = 100
 
 
 @dataclass(frozen=True)
@@ -51,6 +54,8 @@ class WorksContents:
     unchecked_lists: int = 0
     """The number of signed lists that were submitted after the check that the annex cites."""
     unanswered_matches: int = 0
+    short_titles: tuple[str, ...] = field(default=(), compare=False)
+    """The printed titles of the shortest lists, in which a signer may have typed a remark instead."""
 
 
 @dataclass(frozen=True)
@@ -107,11 +112,19 @@ def _count_naming(entries: Sequence[Mapping[str, Any]]) -> Visibility:
     return Visibility(naming[Consent.public], naming[Consent.addressee], naming[Consent.unnamed])
 
 
+def _list_short_titles(printed: Sequence[ScheduledWork]) -> tuple[str, ...]:
+    sizes = Counter(work.owners for work in printed)
+    short = sorted(
+        (work for work in printed if sizes[work.owners] <= _SHORT_LIST), key=lambda work: sizes[work.owners]
+    )
+    return tuple(work.title for work in short[:_MAX_SHOWN_TITLES])
+
+
 def _count_works(
     session: Session, frozen: IssuanceSnapshot, record: Mapping[str, Any], listed: Sequence[ScheduledWork]
 ) -> WorksContents:
     public = len(list_edition_works(record, EditionKind.public, listed))
-    visible = len(list_edition_works(record, list_editions(record)[0], listed))
+    printed = list_edition_works(record, list_editions(record)[0], listed)
     signed_submissions = {signoff.member_id: signoff.submission_id for signoff in frozen.signoffs}
     submissions = works.get_latest_submissions(session, frozen.campaign_id)
     latest = {
@@ -122,7 +135,8 @@ def _count_works(
     signed_ids = [submission_id for submission_id in signed_submissions.values() if submission_id]
     missing = find_missing_titles(session, frozen.round_id, frozen.campaign_id, frozen.signoffs)
     return WorksContents(
-        scheduled=Visibility(public, visible - public, len(listed) - visible),
+        scheduled=Visibility(public, len(printed) - public, len(listed) - len(printed)),
+        short_titles=_list_short_titles(printed),
         disputed=count_disputed_works(session, frozen.round_id, frozen.campaign_id, frozen.signoffs),
         unsigned=sum(len(titles.unsigned) for titles in missing.values()),
         unaccepted_lists=sum(

@@ -116,6 +116,7 @@ _FIELDS: Final = (
         (*ENGLISH_NAME_HEADINGS, "company name", "company", "organization name", "organisation name",
          "organization", "organisation", "account name", "business name", "corporate name", "entity name",
          "member company", "member name", "publisher name", "studio name", "employer", "current employer",
+         "member organisation", "member organization",
          "firma", "firmenname", "unternehmen", "société", "entreprise", "raison sociale", "empresa"),
         ("publisher", "publishing house", "studio", "firm", "press", "name", "member"),
     ),

@@ -19,6 +19,7 @@ _WORKS: Final = r"(?:titles|works|films|books|songs|publications|catalog(?:ue)?|
 _PLACEHOLDER: Final = (
     r"[-‐–—―ー_.・*/×]*|none(?: yet| at .+)?|n[./]?a|nil|nothing(?: to (?:add|list))?|not applicable|tb[acd]"
     rf"|no(?: {_WORKS}(?: to .+| yet)?)?|etc|and (?:many )?(?:more|others)|to follow"
+    r"|aucune?|néant|sans objet|keine|ningun[oa]|nessun[oa]|nenhuma?|geen|无|없음"
     r"|(?:特に|とくに|該当.{0,4})?(?:なし|無し|ありません|ございません)|無|未定|(?:その)?(?:他|ほか)(?:多数)?|など|以上"
 )
 _HEADING: Final = (
@@ -55,7 +56,6 @@ _EARLIER_LIST: Final = (
 )
 _SEVERAL_WORKS: Final = (
     rf"{_QUOTED}.*(?:(?:と|及び|および|and) ?{_QUOTED}|(?:ほか|他|など|等)(?:多数|\d+\w+)?)"
-    r"|(?:[^、;]+(?<![はがをにでてとも])[、;]){2,}[^、;]+|(?:[^,]{4,},){3,}[^,]+"
 )
 _PLACEHOLDER_WITH_NOTE: Final = rf"(?:{_PLACEHOLDER}) ?[-–—,;:.(、。] ?(?:{_NOTE}|to follow|tb[acd])"
 _NOT_A_TITLE: Final = re.compile(

@@ -53,6 +53,11 @@ class _TypedWorks:
     kept: frozenset[str]
     is_table: bool = False
 
+    @property
+    def has_separators(self) -> bool:
+        """Whether a line may hold several titles. It stays one work, as many titles have a comma."""
+        return any(mark in title for title in self.titles for mark in ",;、，；")
+
 
 def read_typed_works(form: SignoffForm | OfflineAnswerForm) -> _TypedWorks:
     """Read the titles typed with an approval. Raises `ValidationError` if they cannot be listed."""

@@ -116,6 +116,7 @@ def test_contents_match_the_sealed_editions(installation):
         "addressee": ["Amber", "Birch", "Contested", "Elm", "Fern", "Gale"],
     }
     record = db.read(letters.get_full_record, scenario.staff, issue.id)
+    assert sorted(contents.works.short_titles) == sorted(titles["addressee"])
     assert contents.works.scheduled.hidden == record["schedule"]["works"] - len(titles["addressee"])
     assert contents.tally.as_json() == record["quorum"]["tally"]
 

@@ -69,23 +69,13 @@ def test_placeholder_followed_by_a_note_is_doubted():
     assert list(filter(is_doubtful, [*lines, "Nil by Mouth", "No, No, Nanette"])) == lines
 
 
-def test_courtesies_and_several_titles_on_a_line_are_doubted():
+def test_courtesies_are_doubted_but_titles_with_commas_are_not():
     lines = [
         "確認中のため追ってご連絡します",
         "よろしくお願いいたします。",
         "来週送る予定です",
         "Many thanks",
     ]
-    lines += [
-        "Still checking, will be in touch",
-        "箏曲集、尺八入門、笛の手ほどき",
-        "Sun; Moon; Sea",
-    ]
-    titles = [
-        "私は猫です",
-        "いま、港へゆきます",
-        "春、ふたたび",
-        "Checking Out",
-        "The Fox, the Owl, and the Mill",
-    ]
+    lines += ["Still checking, will be in touch", "Aucune"]
+    titles = ["私は猫です", "いま、港へゆきます", "Checking Out", "North, South, East, West Street Atlas"]
     assert list(filter(is_doubtful, lines + titles)) == lines
