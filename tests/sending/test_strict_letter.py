@@ -21,7 +21,7 @@ from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.requests.service import renew_link, request_signature
 from portal.signoffs.rounds.extension import extend_round
 from tests.sending.link_visitor import JANE, Visitor, find_last, read_mail
-from tests.sending.review_page import open_review, site  # noqa: F401 - a fixture
+from tests.sending.review_page import click, open_review, site  # noqa: F401 - a fixture
 from tests.sending.test_record_answer import ACME, add_colleague
 from tests.signoffs.requests.helpers import PASSWORD, anonymous_actor, configure
 from tests.support.scenarios.office import LETTER
@@ -208,3 +208,36 @@ def test_address_that_was_sent_two_letters_has_one_state(office, vote):
     office.send()
     status = db.read(get_join_statuses, office.staff)[office.members[ACME]]
     assert [person.state for person in status.people if person.email == JANE] == [JoinState.invited]
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("is_replaced", [False, True])
+def test_invitation_to_join_outlives_a_letter_unless_its_signer_is_replaced(app, office, is_replaced):
+    configure(assurance="strict")
+    contact, member_id = "legal@acme.example", office.members[ACME]
+    db.run(invite_contacts, office.staff, member_ids=[member_id])
+    token = find_last(contact, r"/invitation/([\w-]+)")
+    office.send(f"ACME, Lee Park, {contact}")
+    if is_replaced:
+        db.run(
+            request_signature,
+            office.staff,
+            name="Kai Sato",
+            email=KAI,
+            letter_id=office.letter.id,
+            member_id=member_id,
+        )
+        assert db.read(members.read_invitation, anonymous_actor(), token=token).state == "revoked"
+    else:
+        db.run(members.accept_invitation, anonymous_actor(), token=token, name="Lee Park", password=PASSWORD)
+        assert [seat.email for seat in db.fetch(members.list_active_seats, member_id, Role.signatory)] == [
+            contact
+        ]
+
+
+@pytest.mark.variation
+def test_correction_from_status_asks_for_the_step_up_without_an_error(app, office, vote):
+    staff = Status(app, office).client
+    page = staff.get(f"/rounds/{vote.id}/signers/{office.members[ACME]}")
+    page = click(staff, click(staff, page, "Send request", email=KAI), "Correct address and send")
+    assert (f'value="{KAI}"' in page.text, "There is a problem" in page.text) == (True, False)

@@ -118,7 +118,9 @@ def correct_person(member_id: str) -> ResponseReturnValue:
     form.offer_cases([held.stage for held in entry.cases])
     form.changes_roles |= db.fetch(needs_step_up, member_id, entry.person.email)
     form.changes_roles |= entry.is_contact and not db.fetch(can_join_without_account)
-    if form.validate_on_submit():
+    if form.changes_roles and "from_status" in request.form:  # That form has no fields for the step-up.
+        form.remove_account.data = True
+    elif form.validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound):
             db.run(
                 changes.correct_person,

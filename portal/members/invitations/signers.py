@@ -123,6 +123,7 @@ def _invite(session: Session, act: Actor, invitee: Invitee, role: Role, keep: Co
     """Create an invitation. It replaces a pending one to the same address, whose roles it keeps.
 
     The invitations whose ids are in *keep* stay open, because the links of other letters lead to them.
+    So does an invitation to join that already gives *role*, because the contact may open either email.
     """
     require_current_member(db.lock_row(session, Member, invitee.member_id))
     roles, authority = {role}, invitee.title
@@ -131,7 +132,9 @@ def _invite(session: Session, act: Actor, invitee: Invitee, role: Role, keep: Co
         if old.by_staff == act.is_staff:  # Never turn a manager's unverified statement into staff's.
             roles |= set(map(Role, old.roles))
             authority = authority or old.authority
-        if old.id not in keep:
+        if old.for_contact and old.by_staff and role.value in old.roles:
+            old.remind = False
+        elif old.id not in keep:
             revoke_locked_invitation(session, act, old)
     row, _token = insert_invitation(
         session,
@@ -204,6 +207,10 @@ def is_opened_by(session: Session, act: Actor, invitation_id: str | None, token:
 
 
 def revoke_if_pending(session: Session, act: Actor, invitation_id: str | None) -> None:
-    """Revoke the invitation unless it has been answered. The caller must check permissions."""
+    """Revoke the invitation, and one to join that `_invite` left open. The caller must check permissions."""
     if row := _find_pending(session, invitation_id, lock=True):
         revoke_locked_invitation(session, act, row)
+    if row := session.get(Invitation, invitation_id) if invitation_id else None:
+        joining = select_open_invitations(row.email, row.member_id, act.at).filter_by(for_contact=True)
+        for other in session.scalars(joining.with_for_update()).all():
+            revoke_locked_invitation(session, act, other)

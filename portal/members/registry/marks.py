@@ -35,7 +35,10 @@ _ENDED: Final = re.compile(
     r"(?i)\b(lapsed|dropped|expired|resigned|suspended|terminated|cancell?ed|inactive|former|non.?member)\b"
     r"|退会|休会|除名|脱退|非会員"
 )
-_NOT_CURRENT: Final = re.compile(r"(?i)\b(left|not|prospect\w*|applicant|archived|deceased|withdrawn)\b")
+_NOT_CURRENT: Final = re.compile(
+    r"(?i)\b(left|not|prospect\w*|applicant|archived|deceased|withdrawn"
+    r"|(un|non.?)financial)\b"
+)
 _STATUS_HEADING: Final = re.compile(
     r"(?i)(member(ship)?|company|account|contact|person|rep|user)?.?status(.?(detail|reason))?"
     r"|(会員|担当者|在籍)(ステータス|状態|状況|区分)"

@@ -236,7 +236,10 @@ def list_changed_association_keys(session: Session, frame: Mapping[str, Any]) ->
     """Return the keys of `describe_association` that changed since *frame*. A supplement has none."""
     if "supplements" in frame:
         return []
-    frozen, current = frame["association"], describe_association(session)
+    frozen, current = (
+        {**details, "address": {language: lines for language, lines in details["address"].items() if lines}}
+        for details in (frame["association"], describe_association(session))
+    )
     return [key for key in frozen | current if frozen.get(key) != current.get(key)]
 
 

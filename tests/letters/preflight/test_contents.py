@@ -135,6 +135,7 @@ def test_status_shows_officers_and_other_staff_the_lines_that_are_not_zero(tmp_p
         "1 company that declined": "?vote=declined#companies",
         "1 company without a current answer": "?vote=missing#companies",
         "1 disputed works list entry": f"{lists}/claims",
+        "Titles in the shortest lists": lists,
         "4 withheld works": lists,
         "5 works added or renamed after their companies signed": lists,
     }

@@ -28,6 +28,7 @@ def test_officer_sees_the_earlier_details_and_sending_again_uses_the_new_ones(si
     site.get(scenario.staff, f"/drafts/{scenario.letter_id}/review")
     status = f"/rounds/{open_vote(site)}"
     scenario.carry()
+    change_details(site, address={**scenario.round.frame["association"]["address"], "fr": []})
     assert "keeps the earlier ones" not in site.get(officer, status)
     change_details(site, contact="third@fca.example", address={"en": ["2 New Street"]})
     note = site.get(officer, status).partition("keeps the earlier ones")[2].partition("To use the new")[0]
