@@ -44,7 +44,10 @@ def test_tables_have_every_field(model):
 @pytest.mark.parametrize(
     ("cls", "others"),
     [
-        (Signer, {"company", "company_reading", "member_id", "place", "is_new", "suggested"}),
+        (
+            Signer,
+            {"company", "company_reading", "member_id", "place", "is_new", "suggested", "suggested_details"},
+        ),
         (Invitee, {"member_id"}),
     ],
 )
