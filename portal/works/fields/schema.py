@@ -251,10 +251,7 @@ class _WorksHeadingMatcher(HeadingMatcher):
 
     def merge_columns(self, headings: Sequence[str], columns: list[Sequence[str]]) -> list[Sequence[str]]:
         """Join each family name with its given name, after replacing each column's ditto marks."""
-        columns = [
-            list(accumulate(column, lambda above, text: above if above and is_ditto(text) else text))
-            for column in columns
-        ]
+        columns = [list(accumulate(column, _resolve_ditto)) for column in columns]
         merged = dict(enumerate(columns))
         for _, family, given in iter_name_pairs(headings):
             del merged[given]
@@ -284,6 +281,10 @@ def _find_series_numbers(
         )
         if series and len(set(titles) - set(series)) > 0.9 * len(titles):
             yield position
+
+
+def _resolve_ditto(above: str, text: str) -> str:
+    return above if above and is_ditto(text) else text
 
 
 def _is_name(text: str) -> bool:
