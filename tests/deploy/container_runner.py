@@ -68,6 +68,9 @@ class Deployment:
     def _new_container(self) -> Iterator[str]:
         container = self.store.run("from", "--pull-never", IMAGE)
         try:
+            # Unset VOLUME, because Buildah 1.28 sometimes prefers it to a --volume at the same path.
+            for path in self.read_image_config()["Volumes"]:
+                self.store.run("config", f"--volume={path}-", container)
             yield container
         finally:
             self.store.run("rm", container)
