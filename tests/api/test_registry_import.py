@@ -102,7 +102,6 @@ def test_preview_lists_the_colleagues_that_a_cc_column_adds(api):
     assert line["changes"] == [{"column": "copied", "before": "", "after": "bo@otter.example, Bo Li"}]
 
 
-@pytest.mark.variation
 def test_numbering_that_restarts_is_not_the_code(api):
     assert list_outcomes(sync(api, "ID,Company\n1,Otter Ltd\n1,Wren Ltd")) == ["new", "new"]
 

@@ -65,7 +65,6 @@ def test_witness_cosigns_once_a_day_while_the_log_grows(database, key, kind):
         db.read(attestation.build_attestation_files, ACT, position=13)
 
 
-@pytest.mark.variation
 def test_failed_witness_blocks_no_other_and_later_cosigns_the_same_checkpoint(database, key):
     with FakeWitness(key.vkey, "away") as down, FakeWitness(key.vkey, "there") as up:
         grow(key, 5)

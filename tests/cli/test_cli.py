@@ -277,7 +277,6 @@ def test_verify_prints_japanese_in_a_japanese_locale(issued):
     assert re.match(r"[ぁ-んァ-ヶ一-龠]", result.stdout)
 
 
-@pytest.mark.variation
 def test_verify_exits_with_2_for_a_missing_file_or_database(tmp_path):
     letter = tmp_path / "letter.pdf"
     letter.write_bytes(b"%PDF-1.7")

@@ -82,7 +82,6 @@ def is_on_roll(issued, member):
     return issued.scenario.member_ids[member] in [line.member_id for line in roll]
 
 
-@pytest.mark.variation
 @pytest.mark.both_databases
 def test_follow_up_is_neither_shown_nor_sent_to_a_company_that_declined(issued):
     scenario = issued.scenario

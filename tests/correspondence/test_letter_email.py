@@ -124,7 +124,6 @@ def test_cover_email_is_in_recipient_language(tmp_path, sqlite_database, make_sc
     assert (draft.issue.editions[0].projection["prevails"], draft.language) == ("ja", "en")
 
 
-@pytest.mark.variation
 def test_draft_has_us_date_and_shortened_subject(office, monkeypatch):
     changes = {
         "date": "2026-11-21",

@@ -122,7 +122,6 @@ def test_embargo_saves_the_statement_unless_it_has_a_withheld_name(app_and_lette
     assert read_public(app, issued)[1].startswith("We thank Company 0.")
 
 
-@pytest.mark.variation
 def test_removed_name_leaves_the_prose(app_and_letter):
     app, issued = app_and_letter
     issued.run(letters.publish_issue)

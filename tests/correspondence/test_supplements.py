@@ -103,7 +103,6 @@ def test_supplement_text_is_fixed_and_its_roll_excludes_earlier_signers(app_and_
     assert list_roll_members(scenario) == [3, 4]
 
 
-@pytest.mark.variation
 def test_supplement_to_a_withdrawn_letter_cannot_be_started_or_issued(app_and_letter):
     _app, issued = app_and_letter
     letter_id = issued.start_supplement()

@@ -47,7 +47,6 @@ def publish(
     db.run(write, SYSTEM)
 
 
-@pytest.mark.variation
 def test_member_sees_confirmed_delivery_and_proof_but_not_staff_details(
     app: Flask, scenario: CorrespondenceFixture
 ) -> None:

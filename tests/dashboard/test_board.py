@@ -160,7 +160,6 @@ def test_lapsed_vote_still_shows_missing_approvals_after_new_vote_opens(voting):
     assert "1 more signature" in voting.client.get(f"/rounds/{first}").text
 
 
-@pytest.mark.variation
 def test_board_csv_export_applies_the_current_filter(voting):
     voting.scenario.sign(0)
     rows = list(

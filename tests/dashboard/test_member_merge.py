@@ -449,7 +449,6 @@ def test_merge_into_former_member_is_rejected(scenario):
     assert_merge_blocked(scenario, "has left the association")
 
 
-@pytest.mark.variation
 def test_member_cannot_be_merged_with_itself(scenario):
     assert_merge_blocked(scenario, "Select a different member", twin_id=scenario.member_ids[1])
 
@@ -530,7 +529,6 @@ def test_abandoned_letter_does_not_block_merge(scenario):
     assert_merge_succeeds(scenario)
 
 
-@pytest.mark.variation
 def test_merge_preview_of_unknown_member_raises_not_found(scenario):
     with pytest.raises(NotFound):
         preview(scenario, twin_id="0" * 32)

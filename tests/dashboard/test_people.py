@@ -90,7 +90,6 @@ def test_successor_does_not_inherit_the_job_title(app, vote, kana):
     assert (entry.person.title, entry.cases[0].person.title) == ("", "")
 
 
-@pytest.mark.variation
 def test_corrected_name_reaches_the_letter_and_ends_nothing(app, vote, kana):
     edit(app, vote, "correct", EMAIL, name="Kana Morii")
     assert can_open(app, vote, kana)

@@ -61,7 +61,6 @@ def test_pages_give_a_command_until_the_database_is_migrated(sqlite_database, tm
     assert client.get("/").status_code == 200
 
 
-@pytest.mark.variation
 def test_api_description_is_served_before_the_database_is_migrated(app, monkeypatch):
     monkeypatch.setattr(db, "is_schema_behind", lambda _: True)
     monkeypatch.setitem(app.before_request_funcs, None, [*app.before_request_funcs[None]])

@@ -227,7 +227,6 @@ def test_title_known_only_from_evidence_follows_naming_in_other_exhibits(case_wi
     assert case.list_questions() == []
 
 
-@pytest.mark.variation
 def test_text_with_an_offered_title_is_reported_at_each_step_and_not_issued(case_without_lists):
     case, scenario = case_without_lists, case_without_lists.scenario
     offer(case, work=OFFERED)

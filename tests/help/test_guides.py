@@ -73,7 +73,6 @@ def test_guide_pdf_identifier_changes_with_text_or_screenshot(monkeypatch):
     )
 
 
-@pytest.mark.variation
 def test_guide_pdf_build_is_reproducible():
     assert guide_builder.build_guide("staff", "ja") == guide_builder.build_guide("staff", "ja")
 

@@ -251,7 +251,6 @@ def test_many_users_behind_one_ip_address_can_sign_in(database):
     assert attempt_named_limit("sign-in", account="30@mizuki.example") is None
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("setback", [timedelta(seconds=30), timedelta(minutes=20), timedelta(days=400)])
 def test_setting_clock_back_does_not_extend_lockout(database, setback):
     for number in range(60):

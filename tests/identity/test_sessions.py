@@ -399,7 +399,6 @@ def test_revoking_another_session_requires_step_up(scenario):
     ] == [first.id]
 
 
-@pytest.mark.variation
 def test_session_list_shows_browser_ip_address_and_factors(scenario):
     edge = "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Safari/537.36 Edg/140.0"
     other = Browser(scenario.app)
@@ -441,7 +440,6 @@ def test_active_session_is_not_purged(scenario):
 # --- administrators -------------------------------------------------------------------------------
 
 
-@pytest.mark.variation
 def test_administrator_signs_out_disables_and_enables_account(scenario):
     admin = Browser(scenario.app)
     admin.sign_in("boss@alliance.example", PASSWORD)

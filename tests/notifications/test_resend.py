@@ -164,7 +164,6 @@ def test_only_administrator_resends_failed_staff_invitation(site):
     assert resend_all() == (1, 0)
 
 
-@pytest.mark.variation
 def test_resend_skips_recipients_who_lost_access(vote):
     fail()
     send_request(vote, member=1)

@@ -63,7 +63,6 @@ def report(installation, act):
     return " ".join(str(alert.message) for alert in alerts.list_alerts(installation, act))
 
 
-@pytest.mark.variation
 def test_failed_backup_is_emailed_once_per_outage_to_each_administrator(app, installation, tmp_path):
     add_user(app, "aya")
     add_user(app, "ken", Role.case_manager)

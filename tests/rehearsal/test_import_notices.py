@@ -29,7 +29,6 @@ def test_clean_rehearsal_tables_give_no_import_notices(inputs):
     assert read_inputs(inputs).notices == ()
 
 
-@pytest.mark.variation
 def test_works_list_in_a_text_file_is_found_and_a_duplicate_file_is_reported(inputs):
     (inputs.works / "eclair.csv").unlink()
     (inputs.works / "eclair.TXT").write_text("Title\tYear\nQuiet Pier\t2019\n", encoding="utf-16")

@@ -254,7 +254,6 @@ def test_blank_contact_ends_nothing(office):
     assert is_live(get_token(JANE))
 
 
-@pytest.mark.variation
 def test_ending_applies_to_one_company_and_not_to_later_requests(office):
     office.send(f"ACME, Jane Smith, {JANE}\nDelta Ltd, Jane Smith, {JANE}")
     db.run(end_access, office.staff, office.members["Acme, Inc."], JANE.upper())

@@ -282,7 +282,6 @@ def test_code_session_cannot_access_works_or_sign_after_strict_revision(app, let
     assert "Approve and sign" not in jane.open(jane.link).text
 
 
-@pytest.mark.variation
 def test_raising_campaign_to_strict_blocks_works_but_not_receipt_for_code_session(app, letter):
     jane = go_to_stage(app, letter, "carried")
     receipt, works = jane.path, f"/campaigns/{letter.letter.campaign_id}/works"

@@ -79,7 +79,6 @@ def test_unknown_country_needs_no_confirmation(site, office):  # noqa: F811
     press(site, site.get(office.staff, review), 303, send="1", signatory_style="names", locations="y")
 
 
-@pytest.mark.variation
 def test_questionnaire_starts_in_english_only(office):
     assert db.read(get_wizard_state, office.staff, campaign_id=office.letter.campaign_id).languages == ("en",)
 

@@ -93,7 +93,6 @@ def test_copy_lists_only_members(office, change):
     assert list_emails(copy(office)) == {JANE}
 
 
-@pytest.mark.variation
 def test_copy_lists_a_merged_company_once(office):
     view = office.send(f"Acme, Jane Smith, {JANE}\nDelta Ltd, Bob Ray, {BOB}")
     db.run(signoffs.cancel_round, office.staff, round_id=view.id, reason="Too early.")

@@ -75,7 +75,6 @@ def test_name_and_title_can_be_given_for_english_readers():
     assert (signer["latin_name"], signer["title"]) == ("Ichiro Aoki", {"ja": "社長", "en": "President"})
 
 
-@pytest.mark.variation
 def test_joint_issuer_prints_its_president_and_the_evidence_names_who_acted(app, site, office, visit):  # noqa: F811
     view = office.send(rule="1", issuers=[office.members["Acme, Inc."]])
     jane = visit().press("Approve and sign", title="Counsel", printed_name="Ada Quill")

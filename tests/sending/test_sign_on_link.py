@@ -95,7 +95,6 @@ def test_sign_on_page_hides_letter_and_reason_after_round_is_cancelled(site, off
     assert not any(text in page for text in ("Second thoughts.", "keep the fees"))
 
 
-@pytest.mark.variation
 def test_sign_on_link_is_rejected_at_strict_assurance(site, office):  # noqa: F811
     page = press(site, open_review(site), 409, send="1", sign_on="y", strict="y", eligibility="Ports only.")
     assert all(text in page for text in ("not available at the “Strict”", "Ports only."))

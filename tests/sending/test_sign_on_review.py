@@ -75,7 +75,6 @@ def test_requests_are_flagged_as_duplicate_member_free_mail_or_outdated(desk):
     }
 
 
-@pytest.mark.variation
 def test_accepting_skips_duplicate_member_and_outdated_requests(desk):
     first, *others = desk.ask("Nova", "NOVA Ltd", "Acme Incorporated")
     others += desk.ask("Old News", revision_digest="sha256:" + "0" * 64)
@@ -129,7 +128,6 @@ def test_rejection_repeats_nothing_that_the_visitor_typed(app, desk):
         assert typed not in f"{page}{email.text}{stored}"
 
 
-@pytest.mark.variation
 def test_request_is_accepted_as_member_answer_only_for_unanswered_member_on_roll(app, desk):
     (first,), (second, delta) = desk.ask("Acme", email="pat@other.example"), desk.ask("Acme", "Delta GmbH")
     acme = desk.office.members["Acme, Inc."]

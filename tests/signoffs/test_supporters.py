@@ -61,7 +61,6 @@ def void(scenario, accepted):
     db.run(void_approval, scenario.staff, **target, reason="Not the organisation's signer.")
 
 
-@pytest.mark.variation
 def test_supporter_cannot_be_read_edited_or_merged_as_a_member(scenario):
     scenario.open()
     member_id = scenario.support("Ink Society")[0].member_id
@@ -170,7 +169,6 @@ def test_staff_record_a_supporters_withdrawal(app, scenario):
     assert supporter.state == "withdrawn"
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("is_same_signer", [True, False])
 def test_supporter_that_withdrew_returns_to_a_later_round_with_one_signer(app, scenario, is_same_signer):
     scenario.files = app.extensions["rensho-house"].files

@@ -67,7 +67,6 @@ def test_error_is_html_for_pages_and_problem_json_for_api(app):
     assert problem.headers["X-Request-Id"] == problem.json["request"]
 
 
-@pytest.mark.variation
 def test_route_without_access_declaration_returns_500(app):
     assert app.test_client().get("/undeclared").status_code == 500
 

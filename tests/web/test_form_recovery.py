@@ -174,7 +174,6 @@ def post_after_session_expiry(browser, person):
     return response.text
 
 
-@pytest.mark.variation
 def test_form_posted_after_session_expiry_can_be_resent_after_sign_in(browser, person):
     text = post_after_session_expiry(browser, person)
     fields = fields_of(text, "/sign-in")

@@ -128,7 +128,6 @@ def test_a_long_run_of_skipped_rows_is_collapsed():
     assert [(group.first, group.last) for group in groups] == [(2, 499), (500, 500)]
 
 
-@pytest.mark.variation
 def test_preview_macros_put_notices_first_and_escape_file_content(app):
     with app.test_request_context():
         app.preprocess_request()

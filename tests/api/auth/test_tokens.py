@@ -63,7 +63,6 @@ def test_scoped_operations_reject_cookies_and_tokens_without_the_scope(portal):
         )
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("10.3.3")
 def test_token_follows_seat_roles_and_is_invalid_once_seat_ends(empty_app):
     act, entry = create_user(), {"names": {"en": "Kumo"}, "category": "games"}

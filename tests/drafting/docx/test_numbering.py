@@ -27,7 +27,6 @@ def with_headings(pattern):
     return replace(LETTER, sections=sections)
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("pattern", ["{}", "I. {}", ""], ids=["headings", "typed numbers", "no headings"])
 def test_word_export_numbering_matches_pdf(pattern):
     document = with_headings(pattern)

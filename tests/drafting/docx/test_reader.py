@@ -498,7 +498,6 @@ def test_external_hyperlink_and_template_are_accepted_and_ignored():
         )
 
 
-@pytest.mark.variation
 def test_text_boxes_and_images_are_reported_as_removed():
     word = WordSimulator(FILE)
     box = make_element("p", make_element("r", make_element("t")))

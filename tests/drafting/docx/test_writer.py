@@ -130,7 +130,6 @@ SPAN = st.builds(
 )
 
 
-@pytest.mark.variation
 @given(SOURCES)
 def test_every_character_maps_to_its_source_offsets(source):
     chars = map_source_chars(source)

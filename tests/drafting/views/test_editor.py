@@ -112,7 +112,6 @@ def test_merge_shows_both_versions_of_conflicting_paragraph(app: Flask, scenario
     assert "# Notice" in merged["text_en"]
 
 
-@pytest.mark.variation
 def test_replacing_other_edit_requires_its_current_version(app: Flask, scenario: SignoffScenario) -> None:
     staff = client_of(app, scenario.staff)
     url = f"/drafts/{scenario.letter_id}/edit"
@@ -184,7 +183,6 @@ def create_colleague_client(app: Flask) -> ValidatingClient:
     )
 
 
-@pytest.mark.variation
 def test_preview_renders_text_without_saving(app: Flask, scenario: SignoffScenario) -> None:
     staff = client_of(app, scenario.staff)
     url = f"/drafts/{scenario.letter_id}/edit"

@@ -286,7 +286,6 @@ def test_continuing_saves_the_page_and_shows_its_errors(app: Flask, scenario: Si
     )
 
 
-@pytest.mark.variation
 def test_an_invalid_step_prevents_creating_the_letter(app: Flask, scenario: SignoffScenario) -> None:
     staff = client_of(app, scenario.staff)
     staff.post(

@@ -605,7 +605,6 @@ def test_reset_page_does_not_leak_token_through_referrer(app, browser):
     assert response.text.count(token_of(link)) == response.text.count(f'name="next" value="{link}"')
 
 
-@pytest.mark.variation
 def test_reset_form_over_https_accepts_origin_only_referrer(user, tmp_path):
     app = small_app(tmp_path, base_url="https://portal.alliance.example")
     https = {"base_url": "https://portal.alliance.example"}

@@ -104,7 +104,6 @@ def test_user_without_seat_is_not_prompted_for_second_factor(app):
     assert browser.where("/search").startswith("/seats")
 
 
-@pytest.mark.variation
 def test_administrator_toggles_second_factor_requirement_on_association_page(app):
     person = db.run(identity.create_person, make_system_actor(), email="s@a.example", name="S", language="en")
     roles = [Role.administrator, Role.case_manager]

@@ -604,7 +604,6 @@ def test_upgrading_session_with_second_factor_rotates_token(person):
 # --- factor changes -----------------------------------------------------------------------------------
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("7.4.3")
 def test_removing_passkey_requires_step_up_notifies_and_ends_other_sessions(person, database):
     device, grant = enrol_passkey(person), start_session(person, FactorKind.passkey)

@@ -150,7 +150,6 @@ def test_confirmation_message_uses_newly_chosen_language(signed_in):
 # --- dates, zones, appearance -----------------------------------------------------------------------
 
 
-@pytest.mark.variation
 def test_calendar_preference_applies_to_pages_immediately(signed_in):
     year = datetime.now(ZoneInfo("Asia/Tokyo")).year
     assert f"{year}年" in signed_in.get("/account")

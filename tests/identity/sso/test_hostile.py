@@ -926,7 +926,6 @@ def test_userinfo_is_not_requested_for_linked_user(world: SsoWorld) -> None:
     assert "/userinfo" not in world.server.requested_paths
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V6.8.1")
 def test_sso_cannot_accept_invitation_for_existing_unlinked_account(world: SsoWorld) -> None:

@@ -145,7 +145,6 @@ def test_hostile_name_is_printed_exactly_or_quoted_in_the_error(field):
     assert misprinted == []
 
 
-@pytest.mark.variation
 @pytest.mark.hostile
 def test_pdf_keywords_in_names_do_not_break_seal_verification():
     """Names are uncompressed in the title, outline and metadata, where programs search for a signature."""

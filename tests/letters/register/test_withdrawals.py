@@ -114,7 +114,6 @@ def test_staff_are_notified_of_withdrawals_and_see_whether_the_quorum_holds(scen
         )
 
 
-@pytest.mark.variation
 def test_member_without_a_current_approval_cannot_withdraw(scenario, installation):
     reserve_letter(scenario, installation)
     with pytest.raises(Conflict, match="no signature to withdraw"):

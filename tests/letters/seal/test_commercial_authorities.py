@@ -139,7 +139,6 @@ def test_credentials_in_the_url_are_sent_and_never_shown(tsa, read_settings, cap
     assert "s3cret" not in f"{caplog.text}{denied.value}{failed.value}{settings!r}"
 
 
-@pytest.mark.variation
 def test_credentials_are_sent_only_to_the_first_timestamp_authority(tsa, read_settings):
     with CommercialAuthority() as other:
         tsa.errors = [(307, {"Location": other.url})]

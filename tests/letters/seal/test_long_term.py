@@ -88,7 +88,6 @@ def test_crl_outage_allows_sealing_without_revocation_data_but_not_archiving(ca,
         create_archival_pdf(letter, authority=authority)
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("down", [(), ("root.crl",), ("root.crt",)])
 def test_a_revoked_seal_is_detected_even_if_the_root_is_unavailable(ca, page, authority, down):
     letter = seal_pdf(page, ca.load(), reason="x", at=AT)

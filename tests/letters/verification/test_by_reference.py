@@ -114,7 +114,6 @@ def test_lookup_by_file_digest_reveals_an_unpublished_letter(
     assert entry.projection["subject"] == {"en": "Your video model", "ja": "動画生成モデルについて"}
 
 
-@pytest.mark.variation
 def test_lookups_of_unknown_references_are_rate_limited(
     app: Flask, scenario: CorrespondenceFixture, monkeypatch
 ) -> None:

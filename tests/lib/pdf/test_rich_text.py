@@ -36,7 +36,6 @@ def render_pdf(blocks):
     return canvas.finish()
 
 
-@pytest.mark.variation
 @given(JAPANESE, st.lists(st.integers(0, 150), max_size=5), st.booleans())
 def test_style_changes_do_not_affect_line_breaks(text, cuts, justify):
     offsets = [0, *sorted(min(cut, len(text)) for cut in cuts), len(text)]

@@ -92,7 +92,6 @@ def test_oversized_invitation_list_and_corrupt_workbook_are_rejected():
         convert_file_to_text(b"PK\x03\x04 no workbook")
 
 
-@pytest.mark.variation
 @given(st.text(max_size=200))
 def test_arbitrary_text_gives_rows_with_an_email_address_or_a_problem(text):
     rows, _ = read_invitation_lines(text)

@@ -141,7 +141,6 @@ def test_editing_the_name_settles_the_proposal(member, token):
     assert not get_status(member).proposed_names
 
 
-@pytest.mark.variation
 def test_password_account_and_sso_cannot_accept_invitation_without_roles(token):
     with pytest.raises(Conflict):
         accept(token)

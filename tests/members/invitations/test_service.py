@@ -206,7 +206,6 @@ def test_invitation_for_existing_account_requires_owner_to_sign_in(mizuki, inbox
     assert identity.sign_in(anonymous(), email=owner.email, password="seven crows above the harbour")
 
 
-@pytest.mark.variation
 def test_signed_in_user_cannot_create_account_from_anothers_invitation(mizuki, inbox):
     other = make_person("ken@x.example")
     invite(mizuki)

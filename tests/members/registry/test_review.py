@@ -465,7 +465,6 @@ def test_result_equals_the_preview_whatever_lapses_or_is_blanked(database, sheet
                 appoint_signer(session, STAFF, member_id, colleagues[0])
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(("address", "status"), [(IDA, "Active"), ("", "Active"), (IDA, "")])
 def test_current_colleague_replaces_an_inactive_signer(address, status):
     load(OTTER)

@@ -347,7 +347,6 @@ def test_authority_expires_without_restoring_replaced_authority(world):
     assert signatories == ()
 
 
-@pytest.mark.variation
 def test_another_members_claims_and_evidence_raise_not_found(world):
     other = make_member("b", "B Inc.", "", "")
     outsider = actor_for(make_person("spy@b.example", "Spy"), Role.manager, Role.signatory, member=other)

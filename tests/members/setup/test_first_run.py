@@ -108,7 +108,6 @@ def test_setup_link_is_hashed_expires_and_comes_only_from_command_line(sqlite_da
         db.run(members.create_setup_link, VISITOR)
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("existing", ["administrator", "association"])
 def test_setup_link_is_invalid_once_installation_is_in_use(sqlite_database, existing):
     token = create_link()

@@ -140,7 +140,6 @@ def test_application_log_contains_no_personal_data_or_credentials(app, capture_l
     ] == []
 
 
-@pytest.mark.variation
 def test_request_id_header_is_trusted_only_if_valid_and_from_a_proxy(database, tmp_path):
     direct = small_app(tmp_path / "alone").test_client()
     proxied = small_app(tmp_path / "behind", trusted_proxies=1).test_client()

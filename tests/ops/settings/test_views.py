@@ -171,7 +171,6 @@ def test_blank_smtp_password_keeps_the_stored_one_only_for_the_same_account(brow
     assert get_current(browser).settings.mail_password == ""
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     "extra",
     [{"method": "microsoft", "tenant": "alliance.example"}, {"method": "google", "refresh_token": SECRET}],
@@ -186,7 +185,6 @@ def test_oauth_secrets_are_kept_only_for_the_same_server(browser, extra):
     assert "Enter this again" in browser.post("/settings/email", 422, **{**fields, "host": "localhost"})
 
 
-@pytest.mark.variation
 def test_invalid_email_hosts_and_time_stamp_urls_are_rejected(browser):
     for host in ("a:b@localhost", "localhost/x", "smtp://localhost", "a..b"):
         assert "only the host name" in browser.post("/settings/email", 422, **{**MAIL, "host": host})

@@ -154,7 +154,6 @@ def test_seal_with_a_limitation_is_an_error(installation):
     assert report(replace(installation, sealer=sealer), Level.error) == "Not found."
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("settings", [{}])
 def test_doctor_reports_a_revoked_seal_or_an_unknown_status(app, monkeypatch):
     status = checks.revocation.CertificateStatus((), error="no CRL")

@@ -92,7 +92,6 @@ def test_staff_are_emailed_if_a_signature_is_withdrawn_during_signing(scenario, 
     assert bool(list_mail("signoffs/withdrawn_early")) is (decision == "approve")
 
 
-@pytest.mark.variation
 def test_withdrawal_reason_with_bidi_override_is_rejected(scenario):
     scenario.open()
     scenario.sign(0)

@@ -76,7 +76,6 @@ def test_returned_offline_withdrawal_no_longer_blocks_issue(voting):
     assert len(voting.freeze().signoffs) == 3
 
 
-@pytest.mark.variation
 def test_later_approval_overrides_offline_withdrawal(voting):
     voting.sign(0)
     entry = record_withdrawal(voting)

@@ -181,7 +181,6 @@ def test_reported_missing_approvals_are_minimum_needed(share, reservations, case
     assert missing.n == least, (str(missing), least)
 
 
-@pytest.mark.variation
 @given(RULES)
 def test_parsing_rule_is_idempotent(rule):
     assert parse_rule(rule) == rule

@@ -57,7 +57,6 @@ def test_receipt_proof_is_not_available_to_another_member(scenario, key, logged_
     assert get_proof(scenario, scenario.staff, receipt.signoff.id, key)
 
 
-@pytest.mark.variation
 def test_tampered_or_malformed_receipt_proof_fails_verification(scenario, key, logged_signoff, tmp_path):
     signatory, receipt = logged_signoff
     good = get_proof(scenario, signatory, receipt.signoff.id, key)

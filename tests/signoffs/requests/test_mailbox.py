@@ -152,7 +152,6 @@ def test_code_does_not_bypass_stronger_sign_in(vote, reason):
     assert list_companies(grant) == []
 
 
-@pytest.mark.variation
 def test_contact_signs_in_but_reaches_no_strict_case(draft):
     send_request(open_vote(draft, "strict"))
     update(Member, contact_email=EMAIL)
@@ -200,7 +199,6 @@ def test_replacement_ends_access_to_that_company_only(vote, replaced):
     assert (vote.member_ids[0] in list_companies(sign_in())) is (replaced == "links")
 
 
-@pytest.mark.variation
 def test_session_acts_after_link_has_expired(vote):
     token, later = send_request(vote), visitor(days=40)
     grant = sign_in(days=40)

@@ -88,7 +88,6 @@ def test_paused_round_takes_withdrawals_but_no_answers(short):
     assert db.fetch(tally.get_tally, short.round.id, NEXT_DAY).approved == 0
 
 
-@pytest.mark.variation
 def test_ending_is_final_and_emails_members_once(short):
     run_jobs(DEADLINE)
     with pytest.raises(Forbidden):

@@ -48,7 +48,6 @@ def test_next_reminder_is_computed_from_schedule_and_last_reminder(last, due):
     assert reminders.compute_next_reminder((7, 3, 1), deadline=NOON, last=last) == due
 
 
-@pytest.mark.variation
 @given(
     st.sets(st.integers(1, 60), max_size=5),
     st.integers(1, 90 * 24),
@@ -268,7 +267,6 @@ def test_manual_reminder_suppresses_scheduled_one_on_same_day(scenario):
     assert [send_due(at) for at in (WEEK, WEEK + DAY, THREE)] == [0, 0, 3]
 
 
-@pytest.mark.variation
 def test_manual_reminder_is_rejected_for_unknown_member_expired_vote_or_officer(scenario):
     scenario.open()
     with pytest.raises(NotFound):

@@ -83,7 +83,6 @@ def test_accepted_supporter_is_not_asked_to_sign_again(supporter):
     assert "Approve and sign" not in page
 
 
-@pytest.mark.variation
 def test_supporter_cannot_access_member_pages(site, supporter):
     view = site.scenario.round
     assert enter(supporter, "comment").request.path == f"/rounds/{view.id}/sign"

@@ -95,7 +95,6 @@ def test_voiding_and_withdrawal_emails_render_and_staff_copy_names_no_company(vo
             assert ("Company " in text) is (name != "approval_removed")
 
 
-@pytest.mark.variation
 def test_voiding_needs_case_staff_step_up_and_reason(voting):
     approval = voting.sign(0).signoff
     for act in (voting.officers[0], voting.signatories[voting.member_ids[1]]):

@@ -216,7 +216,6 @@ def test_doubtful_claim_waits_for_staff_although_all_answer_jointly_owned(scenar
     assert [len(row.owners) for row in schedule(scenario, *acts)] == [2]
 
 
-@pytest.mark.variation
 def test_member_can_change_different_works_to_jointly_owned(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, MIST)
@@ -226,7 +225,6 @@ def test_member_can_change_different_works_to_jointly_owned(scenario):
     assert db.run(works.mark_joint, scenario.one, **scope, keys=keys) == 1
 
 
-@pytest.mark.variation
 def test_volumes_stay_separate_when_jointly_owned_with_a_series(scenario):
     isbns = tuple(parse_identifier("isbn", text) for text in ("9784088725093", "9784101092058"))
     volumes = [WorkRow(f"Tide {number}", identifiers=(isbn,)) for number, isbn in enumerate(isbns, 1)]
@@ -250,7 +248,6 @@ def test_schedule_names_only_signatories_as_owners(scenario):
     assert [row.owners for row in schedule(scenario, scenario.one)] == [(scenario.one.member_id,)]
 
 
-@pytest.mark.variation
 def test_settling_requires_reason_and_new_claimant_reopens_claim(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, ALSO_MIST)

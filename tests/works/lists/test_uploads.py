@@ -406,7 +406,6 @@ def test_columns_without_known_headings_are_guessed_from_values():
     assert [row.title for row in explicit.rows] == ["B"]
 
 
-@pytest.mark.variation
 def test_upload_is_hidden_from_other_members_and_staff(app, scenario, member):
     member.upload(CSV_WITH_ERRORS.encode())
     other = client_with_new_seat(app, scenario.other)

@@ -116,7 +116,6 @@ def test_skipped_files_and_uneven_rows_are_reported(check):
     }
 
 
-@pytest.mark.variation
 def test_long_description_is_read_in_a_list_and_named_in_an_import(check, monkeypatch):
     monkeypatch.undo()
     data = CSV + b"zZ-cdefghiQ," + b"long " * 60_000
@@ -125,7 +124,6 @@ def test_long_description_is_read_in_a_list_and_named_in_an_import(check, monkey
         open_table(data, max_rows=100)
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     ("contents", "message"),
     [
