@@ -140,6 +140,7 @@ def test_only_listed_modules_interpolate_unescaped_text_into_regexes() -> None:
         "portal/drafting/imports/pdf_signatories.py",
         "portal/lib/pdf/uploads/paragraphs.py",
         "portal/drafting/imports/conventions.py",
+        "portal/drafting/imports/titles.py",
         "portal/works/matching/identity.py",
         "portal/works/published_lists/matching.py",
         "portal/letters/pdf/v5/conventions.py",
