@@ -308,6 +308,7 @@ def test_markup_in_names_and_text_is_printed_literally():
     )
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("bad", "kind"),
     [
