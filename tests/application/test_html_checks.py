@@ -18,7 +18,6 @@ def test_html_validator_accepts_valid_page() -> None:
     assert page(VALID_PAGE).find("body/main/h1") is not None
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     ("old", "new", "message"),
     [

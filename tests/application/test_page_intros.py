@@ -15,8 +15,6 @@ from tests.application.conftest import Persona, sign_in
 from tests.application.crawl import CrawlResult, crawl, list_parameterless_urls
 from tests.application.test_routes import CRAWL_PERSONAS
 
-pytestmark = pytest.mark.variation
-
 MAX_INTRO_LENGTH = 280
 SENTENCE_ENDINGS = tuple(".?!。？！")
 

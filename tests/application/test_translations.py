@@ -115,7 +115,6 @@ def test_missing_translations_fail_check_only_if_catalogue_is_declared_complete(
     assert "not translated: Home" in capsys.readouterr().out
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     ("other", "term"),
     [

@@ -86,7 +86,6 @@ def test_only_issued_letter_and_log_maintenance_entries_are_public():
     assert letters | {"audit:key:changed", "audit:log:recovered"} == commitment.PUBLIC_KINDS
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("kind", sorted(commitment.PUBLIC_KINDS))
 def test_public_entry_is_readable_and_has_no_opening(database, kind):
     db.run(write, ACT, kind=kind)

@@ -40,7 +40,6 @@ def read_public(app, issued):
     return client.get(f"{path}/press").text, text
 
 
-@pytest.mark.variation
 def test_publishing_shows_the_statement_that_goes_out(app_and_letter):
     form, _response = submit(*app_and_letter, "")
     _page, text = read_public(*app_and_letter)

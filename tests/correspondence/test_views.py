@@ -89,7 +89,6 @@ def test_member_sees_confirmed_delivery_and_proof_but_not_staff_details(
     assert signer.get(delivery).status_code == 403
 
 
-@pytest.mark.variation
 def test_response_form_needs_every_assessment_and_member_sees_them(
     app: Flask, scenario: CorrespondenceFixture
 ) -> None:

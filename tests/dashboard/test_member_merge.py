@@ -579,7 +579,6 @@ def test_merge_requires_step_up_bound_to_members_and_preview(scenario):
     assert rows_where(Merged)[0].into_id == arguments["kept_id"]
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("role", [Role.officer, Role.counsel, Role.auditor, Role.manager, Role.signatory])
 def test_unauthorized_roles_cannot_preview_or_merge_members(scenario, role):
     member_id = scenario.member_ids[1] if role in {Role.manager, Role.signatory} else None

@@ -65,7 +65,6 @@ def find_problem_kinds(
     return [kind for kind, _, _ in runner.find_problems(context, case, response)]
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     ("arguments", "kinds"),
     [

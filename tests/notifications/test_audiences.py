@@ -47,7 +47,6 @@ def iter_faults(source, *, has_secret_path=False):
                     yield path
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("name", [name for name, email in EMAILS.items() if not email.needs_account])
 def test_email_for_anyone_needs_no_account(name):
     source = (TEMPLATES / f"{name}.txt").read_text("utf-8")

@@ -72,7 +72,6 @@ def test_rare_japanese_characters_are_preserved_in_email_body(database, inbox):
     assert "髙橋 﨑 𠮷田 é" in read_inbox(inbox)[0].get_body(("plain",)).get_content()
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("line_break", ["\n", "\r", "\r\n", "\u2028", "\x0b", "\x85"])
 @pytest.mark.asvs("1.3.11")
 def test_line_break_in_member_name_cannot_inject_email_header(database, inbox, line_break):
@@ -193,7 +192,6 @@ def test_smtp_password_is_not_sent_without_starttls(database, inbox, smtp):
     assert smtp.messages == []
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("12.3.1")
 @pytest.mark.parametrize("host", ["localhost", "127.0.0.1"])
 @pytest.mark.parametrize("is_local", [True, False])

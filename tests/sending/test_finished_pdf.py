@@ -112,7 +112,6 @@ def test_recipient_is_suggested_from_the_address_block(user):
     assert (addressee["names"], addressee["person"]) == ({"en": "Harbour Authority"}, {"en": "Ms Una Pike"})
 
 
-@pytest.mark.variation
 @pytest.mark.usefixtures("same_text")
 def test_pdf_without_a_recipient_is_announced_as_a_statement(user):
     user.start(start="upload", file=as_upload(b"%PDF"))

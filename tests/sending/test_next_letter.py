@@ -224,7 +224,6 @@ def test_officer_above_a_name_with_typographic_apostrophe_is_not_a_company():
     assert "Mary Oak" not in import_text(text).signatories
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("names", [{}, {"en": "Port Authority"}])
 def test_options_about_the_recipient_are_copied_only_for_the_same_one(office, names):
     options = campaigns.LetterOptions(numbered=True, cites_list=True, recipient_language="ja")

@@ -28,7 +28,6 @@ def test_template_text_outside_translations_is_found(source: str, words: list[st
     assert untranslated.find_template_words(source) == words
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     ("source", "texts"),
     [

@@ -231,7 +231,6 @@ def test_screening_samples_have_at_least_forty_sentences_each():
     assert len(list_samples(HARMLESS)) >= 40
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(("language", "line"), list_samples(FLAGGED))
 def test_anticompetitive_sentence_is_flagged_with_its_concern(language, line):
     concern, _, text = line.partition(": ")
@@ -245,7 +244,6 @@ def test_harmless_sentence_is_not_flagged(language, text):
     assert [text[finding.start : finding.end] for finding in screen_text(text, language)] == []
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("clause", load_builtin_clauses(), ids=lambda clause: clause.id)
 def test_builtin_clause_is_not_flagged(clause):
     assert {language: screen_text(text, language) for language, text in clause.text.items()} == dict.fromkeys(

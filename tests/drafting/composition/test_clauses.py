@@ -29,7 +29,6 @@ FRAMES = {
 VALID_SOURCE = 'id = "x"\npurpose = "talks"\n[text]\nen = "We may talk."\nja = "協議いたします。"\n'
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("clause", load_builtin_clauses(), ids=lambda clause: clause.id)
 def test_builtin_clause_has_both_languages_and_legal_source(clause: Clause):
     assert clause.jurisdiction in JURISDICTIONS

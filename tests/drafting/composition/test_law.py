@@ -26,7 +26,6 @@ def compose_text(law, **changes):
     return " ".join(block.text for section in document.sections["en"] for block in section.blocks)
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     ("law", "remedy"), [("us", "§ 504(c)"), ("eu", "(section 97)"), ("uk", "account of profits")]
 )
@@ -37,7 +36,6 @@ def test_notice_and_warning_allege_infringement_and_only_warning_names_remedies(
     assert (remedy in text) == (tone is Tone.warning)
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("law", ["jp", "eu", "uk", "us"])
 def test_request_is_hedged_and_much_shorter_than_warning(law):
     request, warning = (compose_text(law, tone=tone) for tone in (Tone.request, Tone.warning))

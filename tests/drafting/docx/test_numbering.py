@@ -54,7 +54,6 @@ def test_word_export_numbering_matches_pdf(pattern):
     assert read_docx(package.open_docx(data)).entries == plain.entries
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_paragraph_added_in_word_is_imported_without_its_number(language):
     word = WordSimulator(writer.write_docx(LETTER, ABOUT, numbered=True))

@@ -295,7 +295,6 @@ def test_weekend_deadline_is_flagged_for_unknown_country():
     assert item.standing is Severity.mind
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     ("text", "count"),
     [

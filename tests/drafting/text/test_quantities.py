@@ -57,7 +57,6 @@ def test_any_formatted_date_is_extracted_in_both_languages(day):
     assert keys(format_letter_date(day, "ja"), "ja") == keys(format_era_date(day), "ja") == expected
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("clause", load_builtin_clauses(), ids=lambda clause: clause.id)
 def test_builtin_clause_has_same_quantities_in_both_languages(clause):
     english, japanese = keys(clause.text["en"], "en"), keys(clause.text["ja"], "ja")

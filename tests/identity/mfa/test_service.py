@@ -514,7 +514,6 @@ def sign_step_up_challenge(
     return identity.SubmittedCredentials(passkey=device.sign(options))
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("7.5.3")
 def test_passkey_step_up_is_bound_to_one_permission_and_object(person):
     device, grant = enrol_passkey(person), start_session(person, FactorKind.passkey)
@@ -724,7 +723,6 @@ def test_wrong_password_does_not_reveal_second_factor(person):
             login.sign_in(anonymous(), email=email, password="not the password at all")
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("language", ["en", "ja"])
 @pytest.mark.parametrize(
     "what",

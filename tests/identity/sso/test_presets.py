@@ -205,7 +205,6 @@ def test_connection_test_reports_missing_claims_bad_endpoint_and_disabled_provid
     assert "disabled" in list_problems(sqlite_world)
 
 
-@pytest.mark.variation
 def test_provider_pages_show_vendor_setup_steps(pages, use_vendor) -> None:
     use_vendor(pages, Keycloak)
     browser = administrator(pages)

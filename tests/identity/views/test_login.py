@@ -81,7 +81,6 @@ def test_sign_in_returns_429_after_five_failures(browser):
     assert 'role="alert"' in browser.post("/sign-in", 429, email="aya@mizuki.example", password=PASSWORD)
 
 
-@pytest.mark.variation
 def test_sign_in_invalidates_earlier_csrf_token(browser):
     before = browser.token("/sign-in")
     browser.sign_in("aya@mizuki.example", PASSWORD)

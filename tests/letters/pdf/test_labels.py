@@ -24,7 +24,6 @@ from portal.letters.pdf.page_template import LayoutContext, get_addressee_lines
 from portal.lib.pdf.text.font_fallback import require_renderable
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("key", sorted(WORDS))
 def test_label_is_printable_in_both_languages_with_the_same_placeholders(key):
     texts = WORDS[key]

@@ -308,7 +308,6 @@ def test_markup_in_names_and_text_is_printed_literally():
     )
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     ("bad", "kind"),
     [

@@ -10,7 +10,6 @@ from portal.lib.pdf.images import UnusableImageError, describe_image, read_image
 from tests.support.scenarios.images import make_image
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("resize", [image_resize.resize_to_jpeg, image_resize.resize_to_png])
 @pytest.mark.parametrize(
     ("mode", "kind"), [("RGB", "PNG"), ("L", "PNG"), ("P", "GIF"), ("CMYK", "JPEG"), ("RGBA", "WEBP")]

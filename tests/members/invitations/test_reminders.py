@@ -251,7 +251,6 @@ def test_manager_changing_invitation_address_drops_staff_verification(mizuki, in
     assert Role.signatory not in seat.roles
 
 
-@pytest.mark.variation
 def test_staff_correcting_invitation_address_keeps_history_and_verification(mizuki, inbox):
     invitation = invite(mizuki, staff())
     view = db.run(

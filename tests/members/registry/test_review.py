@@ -177,7 +177,6 @@ def test_sheet_chooses_who_signs_and_who_is_copied(text, copied):
     assert list_members()["Otter Films Ltd"].contact_name == "Ida Voss"
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("heading", ["担当者役職", "Your job title", "Professional_Title"])
 def test_job_title_is_read(heading):
     (company,) = preview(f"{HEAD},{heading}\nOtter,Ida Voss,{IDA},Counsel").companies

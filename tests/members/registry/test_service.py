@@ -50,7 +50,6 @@ def test_member_needs_valid_country_but_no_reading_or_category(database):
     assert {problem.where for problem in caught.value.problems} == {"country"}
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     ("search", "expected_count"),
     [

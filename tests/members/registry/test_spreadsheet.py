@@ -42,7 +42,6 @@ def test_plain_member_csv_is_parsed():
     )
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp932"])
 @pytest.mark.parametrize("delimiter", [",", "\t", ";"])
 @pytest.mark.parametrize("line_ending", ["\n", "\r\n"])

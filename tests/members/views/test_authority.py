@@ -203,7 +203,6 @@ def test_sole_manager_hands_over_seat_on_page_and_is_signed_out(app, staff, comp
     assert ("次 花子", {Role.manager}) in [(user_seat.person_name, user_seat.roles) for user_seat in people]
 
 
-@pytest.mark.variation
 def test_association_page_enables_two_person_rule(staff):  # noqa: F811
     text = staff.get("/association/edit")
     digest = text.split('name="shown"')[1].split('value="')[1].split('"')[0]

@@ -25,7 +25,6 @@ def test_concurrent_threads_load_template_only_once():
     assert loaded == ["page.html"]
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     "extra", [{}, {"back": None}, {"back": "/a?b=~member_id~"}, {"_anchor": new_id()}, {"page": 2}]
 )

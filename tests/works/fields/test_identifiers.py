@@ -48,7 +48,6 @@ VALID = [
 ]  # fmt: skip
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(("scheme", "text", "value", "checked"), VALID)
 def test_valid_identifiers_are_normalized_to_canonical_form(scheme, text, value, checked):
     assert parse_identifier(scheme, text) == Identifier(IdentifierScheme(scheme), value, checked)
@@ -104,7 +103,6 @@ def test_identifier_error_distinguishes_format_from_check_digit():
             parse_identifier(scheme, text)
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(("scheme", "text", "value", "checked"), VALID)
 def test_identifier_normalization_is_idempotent(scheme, text, value, checked):
     parsed = parse_identifier(scheme, text)

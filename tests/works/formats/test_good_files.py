@@ -83,7 +83,6 @@ TEXTS = {
 }  # fmt: skip
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("case", TEXTS)
 def test_csv_encoding_and_layout_variants_yield_the_same_works(case):
     assert_reads_as(TEXTS[case], EXPECTED)
@@ -123,7 +122,6 @@ OTHER_TEXTS = {
 }  # fmt: skip
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("case", OTHER_TEXTS)
 def test_csv_with_unusual_cell_content_is_read_correctly(case):
     text, expected = OTHER_TEXTS[case]
@@ -165,7 +163,6 @@ DATES = {
 }  # fmt: skip
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("cell", DATES)
 def test_western_japanese_era_and_serial_dates_are_parsed(cell):
     assert_reads_as(f"題名,初公表\n霧,{cell}\n".encode("cp932"), {"published": [DATES[cell]]})

@@ -118,7 +118,6 @@ def test_merging_row_with_itself_changes_nothing(row):
 # --- use cases ------------------------------------------------------------------------------------
 
 
-@pytest.mark.variation
 def test_duplicate_rows_can_be_merged_and_the_merge_undone(scenario):
     scenario.fill(scenario.one, ROCKET, MIST_VARIANT, replace(MIST, identifiers=(ISBN,)))
     assert duplicate_pairs(scenario) == [(2, 3)]

@@ -107,7 +107,6 @@ def test_work_form_round_trips_every_field(app, row):
         assert parse_work_row(form.cells(), lambda *what: problems.append(what)) == row, problems
 
 
-@pytest.mark.variation
 def test_optional_form_sections_expand_only_with_values_or_errors(app, web_scenario):
     client, home = client_with_new_seat(app, web_scenario.one), f"/campaigns/{web_scenario.campaign_id}/works"
     web_scenario.fill(

@@ -11,7 +11,6 @@ from portal.lib.pdf.text import font_files
 from portal.lib.pdf.text.font_files import FONTS_DIR, FontFace, FontMetrics, load_face, load_font_catalogue
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("name", sorted(load_font_catalogue()))
 def test_font_file_matches_listed_digest_and_licence(name):
     entry = load_font_catalogue()[name]
@@ -47,7 +46,6 @@ def test_font_without_truetype_outlines_is_rejected():
         FontFace("nothing", b"OTTO" + b"\0" * 100)
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("name", load_font_catalogue())
 def test_font_name_and_metrics_match_fonttools(name):
     face = load_face(name)

@@ -92,7 +92,6 @@ def test_chinese_name_in_table_cell_is_set_in_one_font():
     )
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("style", STYLES)
 @pytest.mark.parametrize("sequence", VARIANTS)
 def test_a_variation_sequence_gets_its_own_glyph(style, sequence):
@@ -167,7 +166,6 @@ def test_bulk_printability_check_rejects_context_dependent_characters():
     assert not are_chars_printable("\U0001f3fb★", "sans")  # The skin tone might follow the star.
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("text", [*EMOJI, *VARIANTS, *NEW_SCRIPTS])
 def test_typesetter_1_still_rejects_characters_added_in_version_2(text):
     with use_typesetter(Typesetter.V1):
