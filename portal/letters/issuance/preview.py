@@ -7,7 +7,7 @@ has no reference, seal or register entry, is marked 草案 / DRAFT on every page
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final
 from zoneinfo import ZoneInfo
@@ -35,6 +35,7 @@ from portal.signoffs import tally
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.rounds.frame import has_schedule
 from portal.signoffs.rounds.freezing import preview_issuance
+from portal.signoffs.rounds.queries import build_round_view, get_round_row
 from portal.tasks import service as tasks
 from portal.tasks.service import NextLink, TaskFile, TaskHandler, TaskProgress, TaskResult, TaskStep
 
@@ -57,11 +58,8 @@ class DraftPdf:
 def count_listed_works(session: Session, act: Actor, *, round_id: str) -> int:
     """Return an upper bound on the number of works that approving members list, which drives the length."""
     require_permission(act, Permission.countersignature_read)
-    return sum(
-        signoff.works
-        for signoff in tally.current_signoffs(session, round_id, act.at).values()
-        if signoff.approves
-    )
+    signoffs = tally.current_signoffs(session, round_id, _get_draft_time(session, act, round_id))
+    return sum(signoff.works for signoff in signoffs.values() if signoff.approves)
 
 
 def render_draft(act: Actor, *, round_id: str, edition: str, house: Installation) -> DraftPdf:
@@ -83,10 +81,17 @@ def render_draft(act: Actor, *, round_id: str, edition: str, house: Installation
 def _build_draft_record(
     session: Session, act: Actor, *, round_id: str, house: Installation
 ) -> tuple[Mapping[str, Any], list[records.ScheduledWork]]:
+    require_permission(act, Permission.countersignature_read)
+    act = replace(act, at=_get_draft_time(session, act, round_id))
     snapshot = preview_issuance(session, act, round_id=round_id)
     checked = preflight.check_snapshot(session, act, snapshot, house)
     reject_blocking(finding for finding in checked.findings if finding.code not in _HARMLESS_IN_DRAFTS)
     return checked.record, checked.works
+
+
+def _get_draft_time(session: Session, act: Actor, round_id: str) -> datetime:
+    """Return the time at which Status counts signatures, so that a correction does not empty the draft."""
+    return max(act.at, build_round_view(session, get_round_row(session, round_id)).displayed_at(act.at))
 
 
 def _parse_edition(name: str) -> records.EditionKind:

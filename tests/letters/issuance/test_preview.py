@@ -17,6 +17,7 @@ from portal.tasks import service as tasks
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_pages
 from tests.signoffs.scenario import CONSENTS
+from tests.support.scenarios.corrections import amend, submit_objection
 
 EDITIONS = ("addressee", "public")
 
@@ -177,3 +178,16 @@ def test_preview_can_be_rendered_as_a_background_task(scenario, installation):
     file = db.read(tasks.get_task_file, act, errand_id=task_id)
     assert file.name.startswith("Draft Request ")
     assert "草案 / DRAFT" in page_texts(installation.passing.get(file.digest))[0]
+
+
+@pytest.mark.integration
+def test_preview_during_an_objection_period_names_the_signatures_that_will_count(scenario, installation):
+    scenario.open("2/3")
+    for member, allows_corrections in enumerate((True, True, False)):
+        scenario.sign(member, consents={**CONSENTS, "corrections": allows_corrections})
+    amend(scenario)
+    submit_objection(scenario, 1)
+
+    text = " ".join(page_texts(render_preview(scenario, installation)))
+
+    assert [f"株式会社第{member}社" in text for member in range(3)] == [True, False, False]
