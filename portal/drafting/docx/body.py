@@ -36,7 +36,7 @@ from portal.drafting.text.blocks import (
 )
 from portal.drafting.text.document import MAX_LIST_LEVEL, Document, Section
 from portal.drafting.text.lists import BULLET, DECIMAL
-from portal.drafting.text.numbering import Numbering, number_text
+from portal.drafting.text.numbering import JAPANESE_FORMULAS, Numbering, number_text
 
 LOCALES: Final = {"en": "en-GB", "ja": "ja-JP"}
 """Word needs a language tag with a region for spell checking and line breaking."""
@@ -250,13 +250,7 @@ class DocxBody:
 
 
 def _get_japanese_alignment(passage: DocxPassage) -> str | None:
-    is_closing = passage.kind is PassageKind.closing or passage.source in {
-        "以上",
-        "敬具",
-        "草々",
-        "謹白",
-        "敬白",
-    }
+    is_closing = passage.kind is PassageKind.closing or passage.source in JAPANESE_FORMULAS - {"記"}
     if is_closing or (passage.block and passage.block.is_date_or_sender):
         return "right"
     return "center" if passage.kind is PassageKind.subject or passage.source == "記" else None
