@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
@@ -11,18 +11,15 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Actor, require_permission, system_actor
+from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
-from portal.drafting import working_copy
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
 from portal.members.contact_language import guess_contact_language
 from portal.members.invitations.service import check_not_already_invited, create_invitation
 from portal.members.invitations.signers import Invitee
-from portal.members.registry.validation import get_member_row_errors
 from portal.sending.drafts import (
     copy_letter,
     create_campaign,
@@ -31,10 +28,17 @@ from portal.sending.drafts import (
     list_signers,
     save_signers,
     suggest_signers,
-    to_campaign_title,
 )
-from portal.sending.matching import Match, build_member_row, inspect_signers, match_signers
-from portal.sending.review import Review, build_review, check_review, needs_note, render_preview
+from portal.sending.matching import Match, inspect_signers, match_signers
+from portal.sending.preparation import (
+    bind_issuers,
+    close_due_rounds,
+    get_or_create_members,
+    publish_changes,
+    set_options,
+    update_campaign,
+)
+from portal.sending.review import Review, build_review, check_review, render_preview
 from portal.sending.signers import Signer
 from portal.signoffs import emails
 from portal.signoffs import service as signoffs
@@ -139,17 +143,17 @@ def send_for_signature(
     if sent_round := _reuse_or_cancel_round(session, act, review, deadline, seen):
         return sent_round
     _require_current(review, seen)
-    member_ids = _get_or_create_members(session, act, review.matches)
+    member_ids = get_or_create_members(session, act, review.matches)
     options = _RequestOptions(message, about, copy_colleagues, appoint)
     if review.letter.supplements and review.open_round:
         return _join_round(session, act, review, review.open_round, member_ids, options=options)
     campaigns.invite_members(
         session, act, campaign_id=review.letter.campaign_id, member_ids=member_ids.values(), notify=False
     )
-    _update_campaign(session, act, review, strict=strict)
-    _set_options(session, act, review, letter_options, order_rule, _bind_issuers(review, issuers, member_ids))
+    update_campaign(session, act, review, strict=strict)
+    set_options(session, act, review, letter_options, order_rule, bind_issuers(review, issuers, member_ids))
     note = "" if review.sent_round else note
-    _publish(session, act, review, note, notify=False)
+    publish_changes(session, act, review, note, notify=False)
     terms = signoffs.RoundTerms(deadline, visibility, officers_needed)
     plan = _RoundPlan(rule, terms, seal, accept_typed_signatories, pause_at_deadline)
     return _start_signing(session, act, review, member_ids, plan=plan, options=options, note=note)
@@ -259,14 +263,14 @@ def circulate_letter(
     _require_current(review, seen)
     if deadline is not None and deadline <= act.at:
         raise ValidationError([FieldError("deadline", msg("Enter a date and time in the future."))])
-    _update_campaign(session, act, review, strict=strict)
+    update_campaign(session, act, review, strict=strict)
     if newcomers := list_newcomers(session, act, review=review):
         require_permission(act, Permission.invitation_send, about=about)
-    member_ids = _get_or_create_members(session, act, review.matches)
-    _set_options(session, act, review, letter_options, order_rule, _bind_issuers(review, issuers, member_ids))
+    member_ids = get_or_create_members(session, act, review.matches)
+    set_options(session, act, review, letter_options, order_rule, bind_issuers(review, issuers, member_ids))
     campaign_id, languages = review.letter.campaign_id, review.document.languages
     is_strict = requests.needs_step_up(session, campaign_id)
-    _publish(session, act, review, note, notify=True)
+    publish_changes(session, act, review, note, notify=True)
     campaigns.invite_members(
         session, act, campaign_id=campaign_id, member_ids=member_ids.values(), notify=is_strict
     )
@@ -362,7 +366,7 @@ def add_signer(
     view = signoffs.get_round(session, act, round_id=round_id)
     _lock_registry(session)
     (match,) = match_signers(session, act, drafting.load_letter(session, view.letter_id), [signer], ask=False)
-    member_ids = _get_or_create_members(session, act, [match])
+    member_ids = get_or_create_members(session, act, [match])
     line = signoffs.add_to_roll(session, act, round_id=view.id, member_id=member_ids[match.key], notify=False)
     appoint = requests.choose_appointed(line.member_id, future_letters=future_letters)
     options = _RequestOptions(message="", about=about, copy_colleagues=copy_colleagues, appoint=appoint)
@@ -424,16 +428,9 @@ def _lock_and_review(session: Session, act: Actor, letter_id: str, signers: Sequ
     require_permission(act, Permission.round_open)
     _lock_registry(session)
     drafting.lock_letter_campaign(session, letter_id)
-    _close_due_rounds(session, act, letter_id)  # Rounds are locked before their letter.
+    close_due_rounds(session, act, letter_id)  # Rounds are locked before their letter.
     drafting.require_not_abandoned(drafting.lock_letter(session, letter_id))
     return build_review(session, act, letter_id=letter_id, signers=signers)
-
-
-def _close_due_rounds(session: Session, act: Actor, letter_id: str, *, notify: bool = True) -> None:
-    """Close the letter's overdue or superseded round without waiting for the worker."""
-    for view in signoffs.list_letter_rounds(session, letter_id):
-        if view.state == "open":
-            signoffs.close_round_if_due(session, system_actor(act.at, act.language), view.id, notify=notify)
 
 
 def _require_current(review: Review, shown_digest: str | None) -> None:
@@ -451,112 +448,6 @@ def _is_repeat(
         and address_key(sent_requests[match.key].email) == address_key(match.signer.email)
         for match in matches
     )
-
-
-def _get_or_create_members(session: Session, act: Actor, matches: Iterable[Match]) -> dict[str, str]:
-    """Return the member ids by `Match.key`, creating the companies that are new."""
-    country, ids = members.get_default_country(session), {}
-    for match in matches:
-        row = replace(build_member_row(match.signer, country), reading=match.reading)
-        named = replace(row, contact_name=match.signer.name)
-        # The registry is stricter about a person's name than a request is, and must not stop the letter.
-        if not (match.member or get_member_row_errors(named, require_reading=False)):
-            row = named
-        ids[match.key] = (
-            match.member or members.create_member(session, act, row=row, require_reading=False)
-        ).id
-        _complete_member(session, act, match)
-    return ids
-
-
-def _complete_member(session: Session, act: Actor, match: Match) -> None:
-    """Store a missing reading, and the signer's address if the member list names them without one."""
-    member, signer = match.member, match.signer
-    if member is None or not act.may(Permission.member_edit):
-        return
-    stored = members.MemberRow.from_view(member)
-    row = replace(stored, reading=match.reading)
-    if not member.contact_email and signer.name and member.contact_name == signer.name:
-        row = replace(row, contact_email=signer.email)
-    if row != stored and not get_member_row_errors(row, require_reading=False):
-        members.edit_member(
-            session, act, member_id=member.id, row=row, shown=member.digest, require_reading=False
-        )
-
-
-def _bind_issuers(
-    review: Review, keys: Collection[str] | None, member_ids: Mapping[str, str]
-) -> set[str] | None:
-    """Return the member ids of the joint issuers, or None if the campaign's need no change."""
-    if keys and review.letter.supplements:
-        raise ValidationError([FieldError("issuers", msg("A supplement cannot add joint issuers."))])
-    issuer_keys = set(review.issuers if keys is None else keys)
-    if not issuer_keys <= {line.member_id for line in review.lines}:
-        raise ValidationError([FieldError("issuers", msg("A joint issuer must be one of the signers."))])
-    return {member_ids.get(key, key) for key in issuer_keys} if issuer_keys or review.issuers else None
-
-
-def _set_options(
-    session: Session,
-    act: Actor,
-    review: Review,
-    options: campaigns.LetterOptions | None,
-    order_rule: str | None,
-    issuer_ids: Collection[str] | None,
-) -> None:
-    if options is not None or issuer_ids is not None:
-        campaign = campaigns.get_campaign(session, act, review.letter.campaign_id)
-        campaigns.set_letter_options(
-            session,
-            act,
-            campaign_id=campaign.id,
-            options=options or campaign.letter_options,
-            order_rule=order_rule,
-            issuers=issuer_ids,
-        )
-
-
-def _update_campaign(session: Session, act: Actor, review: Review, *, strict: bool) -> None:
-    """Apply *strict*, and keep a title that was taken from the draft in step with its corrected subject."""
-    letter = review.letter
-    campaign = campaigns.get_campaign(session, act, letter.campaign_id)
-    follows_subject = letter.latest is None and letter.number == 1 and not campaign.summary
-    is_default = set(to_campaign_title(letter.title).values()) <= set(campaign.title.values())
-    retitle = follows_subject and is_default and review.document.subject != letter.title
-    if retitle or (strict and not campaign.strict):
-        campaigns.update_campaign(
-            session,
-            act,
-            campaign_id=campaign.id,
-            title=to_campaign_title(review.document.subject) if retitle else campaign.title,
-            addressee=campaign.addressee,
-            summary=campaign.summary,
-            order_rule=campaign.order_rule,
-            strict=strict or campaign.strict,
-        )
-
-
-def _publish(session: Session, act: Actor, review: Review, note: str, *, notify: bool) -> None:
-    """Publish the working copy if it has changed, and cancel the vote on the revision that it replaces.
-
-    Without *notify*, the caller notifies the members of both.
-    """
-    if not review.is_changed:
-        return
-    letter_id = review.letter.id
-    copy = working_copy.get_working_copy(session, act, letter_id=letter_id)
-    versions = {language: text.version for language, text in copy.items()}
-    working_copy.publish_revision(
-        session,
-        act,
-        letter_id=letter_id,
-        versions=versions,
-        note=note,
-        notify=notify,
-        notify_signers=False,
-        requires_note=needs_note(session, letter_id),
-    )
-    _close_due_rounds(session, act, letter_id, notify=notify)
 
 
 def _to_invitee(languages: Iterable[str], member_id: str, signer: Signer) -> Invitee:
