@@ -16,7 +16,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.signoffs.answers.participation import get_own_stage, join_letter
-from portal.signoffs.answers.service import NewSignoff, record_signoff
+from portal.signoffs.answers.recording import NewSignoff, record_signoff
 from portal.signoffs.consents import Consents, Naming
 from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.models import (

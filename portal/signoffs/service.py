@@ -30,8 +30,9 @@ from portal.signoffs.answers.preparation import (
     prepare_answer,
     requires_two_people,
 )
+from portal.signoffs.answers.recording import build_receipt_view
 from portal.signoffs.answers.reservations import answer_reservation, lift_reservation
-from portal.signoffs.answers.service import build_receipt_view, submit_signoff, withdraw_signoff
+from portal.signoffs.answers.service import submit_signoff, withdraw_signoff
 from portal.signoffs.countersign import (
     CountersignaturePreview,
     countersign_letter,

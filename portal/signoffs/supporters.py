@@ -31,7 +31,7 @@ from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.answers.entry import describe_printed, parse_printed_person
 from portal.signoffs.answers.narrowing import narrow_signatures
-from portal.signoffs.answers.service import NewSignoff, build_signoff_row, record_signoff, store_signoffs
+from portal.signoffs.answers.recording import NewSignoff, build_signoff_row, record_signoff, store_signoffs
 from portal.signoffs.consents import Consents, Listing, Naming
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.models import IS_MEMBER, SUPPORTER_KIND, Decision, RollEntry, Round, Signoff, is_deferred

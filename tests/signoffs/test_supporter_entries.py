@@ -12,7 +12,7 @@ from portal.core.ids import new_id
 from portal.letters.preflight.service import check_round, check_snapshot
 from portal.signoffs import service as signoffs
 from portal.signoffs import supporters
-from portal.signoffs.answers.service import NewSignoff, build_signoff_row
+from portal.signoffs.answers.recording import NewSignoff, build_signoff_row
 from portal.signoffs.consents import Naming
 from portal.signoffs.models import Decision, Signoff
 from portal.signoffs.preconditions import SubmissionRef

@@ -18,7 +18,7 @@ from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.signoffs import emails, tally
 from portal.signoffs.answers.company_names import format_name, list_confirmations, store_signed_name
-from portal.signoffs.answers.service import store_signoffs
+from portal.signoffs.answers.recording import store_signoffs
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import DeferredSignoff, RollEntry, Round, Signoff
 from portal.signoffs.receipts.document import format_evidence_time

@@ -39,7 +39,8 @@ from portal.signoffs.answers.history import (
     get_last_printed_person,
     list_round_signoffs,
 )
-from portal.signoffs.answers.service import is_answer_recorded, submit_signoff
+from portal.signoffs.answers.recording import is_answer_recorded
+from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.answers.signing_page import may_have_signed
 from portal.signoffs.disclosure.notices import mentions_offered_title
 from portal.signoffs.dto import ReceiptView, RoundView

@@ -34,7 +34,7 @@ from portal.signoffs import tally
 from portal.signoffs.answers import preparation
 from portal.signoffs.answers.company_names import digest_name
 from portal.signoffs.answers.entry import parse_printed_person
-from portal.signoffs.answers.service import (
+from portal.signoffs.answers.recording import (
     NewSignoff,
     build_receipt_view,
     find_receipt_by_key,

@@ -17,7 +17,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.signoffs.answers.confirmation import UNSEEN, ConfirmationRequiredError
 from portal.signoffs.answers.participation import get_default_listing, take_part
-from portal.signoffs.answers.service import is_answer_recorded
+from portal.signoffs.answers.recording import is_answer_recorded
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.disclosure.matcher import TermKind
 from portal.signoffs.forms.answers import NO_LIST, SignoffForm

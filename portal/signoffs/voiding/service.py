@@ -28,7 +28,7 @@ from portal.core.permissions import Permission, Role
 from portal.drafting.text.document import check_text
 from portal.members.seats.departures import Departure, DepartureKind, list_departures
 from portal.signoffs import emails, tally
-from portal.signoffs.answers.service import NewSignoff, build_receipt_view, record_signoff
+from portal.signoffs.answers.recording import NewSignoff, build_receipt_view, record_signoff
 from portal.signoffs.dto import ReceiptView, RoundView, SignoffView
 from portal.signoffs.models import Decision, RollEntry, Round, Signoff
 from portal.signoffs.offline.queries import PendingWithdrawal, list_pending_withdrawals
