@@ -153,3 +153,4 @@ def test_member_that_is_not_listed_is_counted_and_can_be_added_by_name(app, offi
     status = f"/rounds/{office.send().id}"
     page = site.post(office.staff, f"{status}/signers", 200, page=status, company="Alpine Audio").text
     assert 'value="al@alpine.example"' in page
+    assert "Nothing has been sent yet." in page

@@ -73,7 +73,7 @@ def add_signer(round_id: str) -> ResponseReturnValue:
     form = AddSignerForm().bind_to("add signer", round_id)
     needs_step_up = db.fetch(requests.needs_step_up, view.campaign_id)
     problems: tuple[FieldError, ...] = ()
-    status, question = 422, None
+    status, question, signer = 422, None, None
     if not (form.name.data or form.email.data) and (signer := _find_signer(act, view.letter_id, form)):
         form.name.data, form.email.data, status = signer.name, signer.email, 200
     elif form.validate_on_submit():
@@ -105,7 +105,7 @@ def add_signer(round_id: str) -> ResponseReturnValue:
                     flash_problem(match.describe_similar(current_language()))
                 return flash_and_redirect(_describe_result(match), "signoffs.show", round_id=round_id)
     context = {"round": view, "form": form, "problems": problems, "needs_step_up": needs_step_up}
-    return render_template("sending/add_signer.html", question=question, **context), status
+    return render_template("sending/add_signer.html", question=question, suggested=signer, **context), status
 
 
 def _find_signer(act: Actor, letter_id: str, form: AddSignerForm) -> Signer | None:

@@ -140,6 +140,7 @@ def test_status_shows_officers_and_other_staff_the_lines_that_are_not_zero(tmp_p
         "5 works added or renamed after their companies signed": lists,
     }
     assert read_summary(site, scenario.officers[0]) == read_summary(site, scenario.staff) == expected
+    assert "<q><bdi>Amber</bdi></q>" in site.get(scenario.officers[0], f"/rounds/{scenario.round.id}")
 
 
 @pytest.mark.variation
