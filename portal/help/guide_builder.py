@@ -24,7 +24,7 @@ from portal.lib.pdf.images import UnusableImageError, read_png
 GUIDES_DIR: Final = STATIC_DIR / "guides"
 SCREENSHOTS_DIR: Final = ROOT / "docs" / "pictures"
 GUIDES: Final = ("member", "staff")
-GUIDES_DATE: Final = date(2026, 12, 31)
+GUIDES_DATE: Final = date(2027, 1, 1)
 """The date as of which the texts are accurate. It is printed in the guides and used as the PDF date."""
 
 _SCREENSHOT_REFERENCE: Final = re.compile(
