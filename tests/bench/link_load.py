@@ -24,6 +24,7 @@ from portal.drafting.imports.reader import import_text
 from portal.notifications import outbox
 from portal.sending import service as sending
 from portal.sending.signers import Signer
+from portal.signoffs.rounds.closing import close_round_if_due
 from tests.faults.clients import Browser, hidden_fields
 from tests.faults.coalition import Coalition, acting, build_coalition, open_node_app
 from tests.faults.signing import use_standard_assurance
@@ -119,6 +120,8 @@ def measure(clients: int, companies: int) -> dict[str, float]:
         started = time.monotonic()
         work.signed.update(pool.map(sign, range(clients, clients + companies)))
         seconds = time.monotonic() - started
+        # Otherwise the worker may close the round, and queue the officer's email, during the audit.
+        db.run(close_round_if_due, system_actor(datetime.now(UTC)), round_id=next(iter(work.sent.values())))
         _wait_for_email()
         audit = audit_work(app, coalition, work, arrived)
     print(audit, file=sys.stderr)
