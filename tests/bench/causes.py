@@ -17,6 +17,10 @@ CAUSES = {
         "Drawing takes half of the time and measuring the rows a third. Faster compression would make the "
         "file 9 % larger, and it must fit in an email."
     ),
+    Goal.published_list: (
+        "Each version runs only once, and single runs on a shared machine vary by more than a tenth. "
+        "Repeat the part before looking for a slowdown."
+    ),
     Goal.video_list: (
         "More than half of the time is work that the join does not do: starting the application, loading and "
         "indexing the works, hashing the file, and judging and storing the matches. That alone exceeds the "
