@@ -28,6 +28,7 @@ from portal.core.errors import DatabaseBusyError
 from portal.core.ids import new_id
 from portal.letters import service as letters
 from portal.letters.installation import Installation
+from portal.notifications.outbox import WITHDRAWN
 from tests.faults.clients import Browser, Signatory, Unacknowledged, cookie_for, issue
 from tests.faults.coalition import Coalition
 from tests.support.sessions import next_code
@@ -358,6 +359,9 @@ def audit_work(
         )
         issues = rows("SELECT letter_id, id, state, reference FROM letter_issue")
         messages = rows("SELECT id, key, state, last_error FROM message")
+        countersigned = rows("SELECT round_id FROM countersigning WHERE state = 'complete'")
+    # A request to countersign is withdrawn if the officers sign before it is sent.
+    obsolete = tuple(f"signoffs/countersign:{round_id}:" for (round_id,) in countersigned)
     sent = set(work.sent.values())
     signoffs = [(key, row_id) for round_id, _, key, row_id in answers if round_id in {coalition.vote, *sent}]
     lost += [f"round {round_id}" for _letter, round_id in set(work.sent.items()) - set(rounds)]
@@ -374,7 +378,7 @@ def audit_work(
     lost += [
         f"message {key}: {state} ({error})"
         for row_id, key, state, error in messages
-        if state != "sent" or not arrived[row_id]
+        if (state != "sent" or not arrived[row_id]) and not (error == WITHDRAWN and key.startswith(obsolete))
     ]
     duplicated += [
         f"message {row_id} without a row" for row_id in arrived.keys() - {row[0] for row in messages}
