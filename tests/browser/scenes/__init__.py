@@ -44,6 +44,7 @@ def play_scenes(
         campaigns.show_conflicting_claim(director)
         votes.show_offline_answer(director)
         votes.show_name_confirmation(director)
+        votes.show_private_naming(director)
         votes.show_correction(director)
         campaigns.show_closing_and_countersigning(director)
     else:

@@ -122,3 +122,9 @@ def show_name_confirmation(director: Director) -> None:
     rename({"en": "Zephyr Games Inc.", "ja": "株式会社ゼファー"})
     director.run_as("naoko", lambda walker: walker.visit(f"/rounds/{round_id}/name"))
     rename(dict(member.names))
+
+
+def show_private_naming(director: Director) -> None:
+    """Show the page on which a company that has signed makes its name more private."""
+    round_id = director.ids("round", "state = 'open'")[0]
+    director.run_as("naoko", lambda walker: walker.visit(f"/rounds/{round_id}/naming"))
