@@ -34,6 +34,7 @@ from portal.dashboard import visibility
 from portal.drafting.readiness.context import CheckResult
 from portal.drafting.wizard.service import list_missing_exhibits
 from portal.identity import service as identity
+from portal.identity.login.step_up import can_confirm_by_sso
 from portal.letters.installation import Installation
 from portal.letters.issuance.download_links import build_download_context
 from portal.letters.preflight import service as preflight
@@ -236,7 +237,7 @@ def find_recent_step_up(token: str, permission: Permission, about: str, act: Act
 
     def find(session: Session, act: Actor) -> StepUpProof | None:
         proof = identity.get_current_proof(session, act, token=token, permission=permission, about=about)
-        if proof is None and scope.get_url_assurance(session, request.view_args or {}) is Assurance.standard:
+        if proof is None and _is_standard_page(session):
             return identity.get_sign_in_proof(session, act, token=token, permission=permission, about=about)
         return proof
 
@@ -245,7 +246,14 @@ def find_recent_step_up(token: str, permission: Permission, about: str, act: Act
 
 def list_step_up_factors(token: str, permission: Permission, act: Actor) -> frozenset[FactorKind]:
     """Return the factors that the session's user can use for step-up authentication."""
-    return db.read(identity.get_step_up_factors, act, token=token, permission=permission)
+    kinds = db.read(identity.get_step_up_factors, act, token=token, permission=permission)
+    if can_confirm_by_sso(act, permission) and db.fetch(_is_standard_page):
+        return kinds | {FactorKind.oidc}
+    return kinds
+
+
+def _is_standard_page(session: Session) -> bool:
+    return scope.get_url_assurance(session, request.view_args or {}) is Assurance.standard
 
 
 def needs_second_factor(person_id: str) -> bool:

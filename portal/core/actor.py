@@ -150,6 +150,7 @@ class Actor:
     ``grant`` is set if the roles come from a signature request, and limits them to its campaign.
     ``address`` is the client's IP address. ``kept_passages`` are the digests of the passages that staff
     chose to share although they may be a secret. If ``is_interactive``, a page can ask about any others.
+    ``proven_invitation`` is the token hash of an invitation whose address the actor has proved to be theirs.
     """
 
     at: datetime
@@ -168,6 +169,7 @@ class Actor:
     kept_passages: frozenset[str] = frozenset()
     is_interactive: bool = False
     has_former_seat: bool = False
+    proven_invitation: str = ""
 
     @property
     def has_left(self) -> bool:

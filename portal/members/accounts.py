@@ -1,4 +1,4 @@
-"""Account administration: disable, enable, sign out, and reset second factors."""
+"""Account administration: disable, enable, sign out, reset second factors, and offer a password."""
 
 from __future__ import annotations
 
@@ -11,6 +11,8 @@ from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity import service as identity
+from portal.identity.login.password_reset import email_first_password_link
+from portal.identity.mfa.service import enrolled_factors
 from portal.members.dto import SeatView
 from portal.members.seats.safeguards import lock_administrators
 from portal.members.seats.service import list_person_seats
@@ -24,6 +26,7 @@ class AccountView:
     seats: tuple[SeatView, ...]
     sessions: int
     has_second: bool
+    has_password: bool = True
 
 
 def _require_person_manage(act: Actor, person_id: str, *, to_look: bool = False) -> None:
@@ -37,8 +40,8 @@ def get_account(session: Session, act: Actor, *, person_id: str) -> AccountView:
     if person is None:
         raise NotFound
     sessions = identity.count_sessions(session, act, person_id=person_id)
-    has_second_factor = identity.has_second_factor(session, person_id)
-    return AccountView(person, list_person_seats(session, person_id), sessions, has_second_factor)
+    factors, seats = enrolled_factors(session, person_id), list_person_seats(session, person_id)
+    return AccountView(person, seats, sessions, factors.has_second_factor, factors.has_password)
 
 
 def revoke_person_sessions(session: Session, act: Actor, *, person_id: str) -> int:
@@ -73,6 +76,13 @@ def enable_person(session: Session, act: Actor, *, person_id: str) -> None:
     _require_person_manage(act, person_id)
     get_account(session, act, person_id=person_id)
     identity.enable_account(session, act, person_id=person_id)
+
+
+def send_password_link(session: Session, act: Actor, *, person_id: str) -> None:
+    """Email a link for setting a first password. Users cannot request it, as it bypasses single sign-on."""
+    _require_person_manage(act, person_id)
+    get_account(session, act, person_id=person_id)
+    email_first_password_link(session, act, person_id=person_id)
 
 
 def reset_person_factors(session: Session, act: Actor, *, person_id: str) -> None:

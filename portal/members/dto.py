@@ -328,6 +328,7 @@ class InvitationView:
     answered_at: datetime | None = None
     follows_id: str | None = None
     for_contact: bool = False
+    in_letter_link: bool = False
 
     def expired(self, at: datetime) -> bool:
         """Return whether the invitation is still pending but has expired."""

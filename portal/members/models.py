@@ -404,6 +404,17 @@ class Invitation(Base):
         default=False,
         comment="valid only while its address is the member's contact_email",
     )
+    in_letter_link: Mapped[bool] = mapped_column(
+        server_default=sa.false(),
+        default=False,
+        comment="whether its token is a letter's link, which may be forwarded",
+    )
+    wrong_codes: Mapped[int] = mapped_column(
+        sa.Integer,
+        server_default=sa.text("0"),
+        default=0,
+        comment="wrong guesses in a row at an emailed code",
+    )
 
     __table_args__ = (sa.Index("ix_invitation_state", "state"),)
 

@@ -124,6 +124,13 @@ EMAILS: Final[Mapping[str, _Email]] = {
         has_secret=True,
         needs_account=True,
     ),
+    "identity/first_password": _Email(
+        msg("Link for setting a password"),
+        lifetime=timedelta(days=3),
+        is_urgent=True,
+        has_secret=True,
+        needs_account=True,
+    ),
     "identity/no_password": _Email(msg("Password reset (no password set)"), is_urgent=True),
     "identity/password_changed": _Email(msg("Password change notice"), needs_account=True),
     "identity/signed_in": _Email(msg("New sign-in"), needs_account=True),

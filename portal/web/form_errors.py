@@ -5,15 +5,16 @@ from __future__ import annotations
 from typing import Any
 
 from portal.core.errors import DatabaseBusyError, FieldError, PortalError, ValidationError
-from portal.web.context import current_language
+from portal.web.context import SecondFactorRequiredError, SignInRequiredError, current_language
 
 
 def to_form_errors(error: PortalError) -> tuple[FieldError, ...]:
     """Convert an error to a list of errors to display above the form.
 
     `DatabaseBusyError` is re-raised: the form is not at fault, and the action may even have succeeded.
+    So is a need to sign in or enrol a factor, which has its own page.
     """
-    if isinstance(error, DatabaseBusyError):
+    if isinstance(error, DatabaseBusyError | SecondFactorRequiredError | SignInRequiredError):
         raise error
     return error.problems if isinstance(error, ValidationError) else (FieldError("", error.sentence),)
 

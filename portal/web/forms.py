@@ -31,6 +31,7 @@ from portal.core.permissions import Permission
 from portal.web.context import (
     SAFE_METHODS,
     SecondFactorRequiredError,
+    SignInRequiredError,
     current_actor,
     current_language,
     get_signed_in_user,
@@ -247,8 +248,7 @@ class StepUpForm(Form):
         credentials nor a recent proof, the actor is returned without a proof and the service function rejects
         it.
 
-        Raises `ValidationError` for wrong credentials, and `SecondFactorRequiredError` if the user must enrol
-        a factor first; that page preserves the form's input.
+        Raises `ValidationError` for wrong credentials, and the errors of `require_step_up_method`.
         """
         act = current_actor()
         credentials = {
@@ -259,11 +259,24 @@ class StepUpForm(Form):
         if get_signed_in_user().is_code_session:
             return self._prove_with_emailed_code(act)
         if not any(credentials.values()):
-            recent_proof = self._find_recent_proof(act)
-            if recent_proof is None and self.needs_enrolment:
-                raise SecondFactorRequiredError
-            return replace(act, proof=recent_proof)
+            self.require_step_up_method()
+            return replace(act, proof=self._find_recent_proof(act))
         return self._verify(act, credentials)
+
+    def require_step_up_method(self) -> None:
+        """Interrupt the request if a user of single sign-on must confirm their identity on another page.
+
+        Raises `SignInRequiredError` to sign in there again, or `SecondFactorRequiredError` to enrol a factor.
+        Both pages keep the form to be sent again, so call this before storing any part of it.
+        """
+        uses_sso = any(factor.kind is FactorKind.oidc for factor in get_signed_in_user().factors)
+        has_credentials = self.password.data or self.code.data or self.passkey.data
+        if not uses_sso or has_credentials or not self.needs_step_up:
+            return
+        if FactorKind.oidc in self.available_factors:
+            raise SignInRequiredError
+        if self.needs_enrolment:
+            raise SecondFactorRequiredError
 
     def _prove_with_emailed_code(self, act: Actor) -> Actor:
         """Accept a recent code, verify the submitted one, or email one and ask for it."""

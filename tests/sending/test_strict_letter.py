@@ -23,7 +23,7 @@ from portal.signoffs.rounds.extension import extend_round
 from tests.sending.link_visitor import JANE, Visitor, find_last, read_mail
 from tests.sending.review_page import click, open_review, site  # noqa: F401 - a fixture
 from tests.sending.test_record_answer import ACME, add_colleague
-from tests.signoffs.requests.helpers import PASSWORD, anonymous_actor, configure
+from tests.signoffs.requests.helpers import PASSWORD, anonymous_actor, configure, proven_invitee
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.status_page import Status
 
@@ -45,7 +45,7 @@ def can_enrol(token):
 
 
 def enrol(token):
-    db.run(members.accept_invitation, anonymous_actor(), token=token, password=PASSWORD)
+    db.run(members.accept_invitation, proven_invitee(token), token=token, password=PASSWORD)
 
 
 def start_next_letter(office):
@@ -124,7 +124,7 @@ def test_switching_to_strict_revokes_invitations_without_an_account(app, office)
 
 @pytest.mark.variation
 def test_declined_invitation_needs_no_attention_after_a_new_one(office, vote):
-    db.run(members.decline_invitation, anonymous_actor(), token=find_token(), reason="")
+    db.run(members.decline_invitation, proven_invitee(find_token()), token=find_token(), reason="")
     assert db.read(members.list_invitations_needing_action, office.staff)
     start_next_letter(office)
     office.send()
@@ -176,7 +176,8 @@ def test_link_offers_handing_over_only_at_standard(app, office, level):
 
 
 def refer_to_kai(office):
-    db.run(members.redirect_invitation, anonymous_actor(), token=find_token(), name="Kai Sato", email=KAI)
+    token = find_token()
+    db.run(members.redirect_invitation, proven_invitee(token), token=token, name="Kai Sato", email=KAI)
     return db.read(members.list_invitations_needing_action, office.staff)[0].id
 
 

@@ -1,24 +1,35 @@
-"""Issue and check the codes that the sign-in page emails.
+"""Issue and check the emailed codes that work only in the browser that asked for them.
 
-No secret link protects such a code, so it is long and works only with the token of the browser that asked for
-it. The two are stored as one hash, which cannot be reversed without the token's 256 bits.
+A code and the browser's token are stored as one hash, which cannot be reversed without the token's 256 bits.
+No secret link protects a code from the sign-in page, so that one is long.
 """
 
 from __future__ import annotations
 
 import secrets
 import unicodedata
+from collections.abc import Mapping
 from datetime import timedelta
-from typing import Final
+from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.core.errors import NotFound
+from portal.core.i18n.messages import msg
+from portal.core.ids import new_id
 from portal.identity import challenges, rate_limits
 from portal.identity.people.email_addresses import address_key
+from portal.notifications import outbox
 
+CODE_LIFETIME: Final = outbox.SECRET_LIFETIMES["signoffs/code"]
+MAX_WRONG_CODES: Final = 20
+"""Wrong guesses in a row after which a link accepts no code, until it is sent again."""
+
+WRONG_CODE_MESSAGE: Final = msg(
+    "The code is incorrect or has expired. Use the latest code or request a new one."
+)
 MAX_LIVE_CODES: Final = 3
 """How many emailed codes are accepted at a time. Another ends the oldest."""
 _KIND: Final = "sign-in-code"
@@ -39,11 +50,32 @@ def issue_code(
     """
     rate_limits.count_attempt(session, act, limits=_get_limits("sign-in-code-email", act, email))
     browser_token = browser_token or create_browser_token()
-    code = f"{secrets.randbelow(10**_DIGITS):0{_DIGITS}}"
-    token, asker = _combine(browser_token, email, code), _identify_asker(browser_token, email)
+    return browser_token, store_code(session, act, browser_token, email, digits=_DIGITS, valid_for=valid_for)
+
+
+def store_code(
+    session: Session, act: Actor, browser_token: str, subject: str, *, digits: int, valid_for: timedelta
+) -> str:
+    """Return a new code for *subject*, such as an address. The caller limits the rate."""
+    code = f"{secrets.randbelow(10**digits):0{digits}}"
+    token, asker = _combine(browser_token, subject, code), _identify_asker(browser_token, subject)
     challenges.invalidate_matching_challenges(session, act, kind=_KIND, data=asker, keep=MAX_LIVE_CODES - 1)
     challenges.issue_challenge(session, act, kind=_KIND, valid_for=valid_for, data=asker, token=token)
-    return browser_token, code
+    return code
+
+
+def queue_code_email(session: Session, act: Actor, to: str, code: str, context: Mapping[str, Any]) -> None:
+    """Queue the email that delivers a code."""
+    outbox.enqueue_message(
+        session,
+        act,
+        key=f"signoffs/code:{new_id()}",
+        to=to,
+        language=act.language,
+        template="signoffs/code",
+        context={**context, "minutes": CODE_LIFETIME // timedelta(minutes=1)},
+        secret={"code": code},
+    )
 
 
 def consume_code(session: Session, act: Actor, *, email: str, browser_token: str, code: str) -> bool:
@@ -53,16 +85,23 @@ def consume_code(session: Session, act: Actor, *, email: str, browser_token: str
     """
     guesses = _get_limits("sign-in-code-guess", act, email)
     rate_limits.count_attempt(session, act, limits=guesses)
-    token = _combine(browser_token, email, code)
+    if not redeem_code(session, act, browser_token, email, code):
+        return False
+    rate_limits.refund_attempt(session, act, limits=guesses)
+    rate_limits.refund_attempt(session, act, limits=_get_limits("sign-in-code-email", act, email))
+    return True
+
+
+def redeem_code(session: Session, act: Actor, browser_token: str, subject: str, code: str) -> bool:
+    """If *code* is correct, use up all the browser's codes for *subject*. The caller limits the guesses."""
+    token = _combine(browser_token, subject, code)
     try:
         challenges.consume_challenge(session, act, kind=_KIND, token=token, refusal=NotFound())
     except NotFound:
         return False
     challenges.invalidate_matching_challenges(
-        session, act, kind=_KIND, data=_identify_asker(browser_token, email)
+        session, act, kind=_KIND, data=_identify_asker(browser_token, subject)
     )
-    rate_limits.refund_attempt(session, act, limits=guesses)
-    rate_limits.refund_attempt(session, act, limits=_get_limits("sign-in-code-email", act, email))
     return True
 
 
@@ -70,11 +109,11 @@ def _get_limits(name: str, act: Actor, email: str) -> tuple[rate_limits.RateLimi
     return rate_limits.get_rate_limits(name, act, account=address_key(email))
 
 
-def _identify_asker(browser_token: str, email: str) -> dict[str, str]:
-    """Return what one browser's codes for an address share, so that a stranger cannot end them."""
-    return {"asker": digest_of([browser_token, email.lower()])}
+def _identify_asker(browser_token: str, subject: str) -> dict[str, str]:
+    """Return what one browser's codes for a subject share, so that a stranger cannot end them."""
+    return {"asker": digest_of([browser_token, subject.lower()])}
 
 
-def _combine(browser_token: str, email: str, code: str) -> str:
+def _combine(browser_token: str, subject: str, code: str) -> str:
     digits = "".join(unicodedata.normalize("NFKC", code).split())  # Accept full-width digits and spaces.
-    return digest_of([browser_token, email.lower(), digits])
+    return digest_of([browser_token, subject.lower(), digits])

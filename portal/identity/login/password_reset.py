@@ -19,7 +19,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.core.actor import Actor
-from portal.core.errors import FieldError, NotFound, ValidationError
+from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.identity import challenges, rate_limits
 from portal.identity.login.service import RESET_CHALLENGE
@@ -27,7 +27,7 @@ from portal.identity.mfa.service import enrolled_factors
 from portal.identity.models import Challenge, Person, SignInSession
 from portal.identity.people import activity, emails, passwords
 from portal.identity.people.activity import EventKind
-from portal.identity.people.credentials import has_credentials
+from portal.identity.people.credentials import has_credentials, map_linked_providers
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.identity.sessions import revoke_matching_sessions
 from portal.jobs import queue
@@ -113,13 +113,10 @@ def _send_reset_link(session: Session, act: Actor, *, request_token: str) -> Non
             person,
             "no_password",
             by_link=not has_credentials(session, person.id),
+            has_provider=bool(map_linked_providers(session, person.id)),
             **emails.describe_request_origin(act, person.language),
         )
         return
-    challenges.invalidate_challenges(session, act, kind=RESET_CHALLENGE, person_id=person.id)
-    token = challenges.issue_challenge(
-        session, act, kind=RESET_CHALLENGE, valid_for=RESET_LINK_LIFETIME, person_id=person.id
-    )
     activity.record_account_event(session, act, person.id, EventKind.reset_asked)
     log.append(session, act, "identity:reset:asked", "account", {})
     emails.send_account_email(
@@ -127,10 +124,38 @@ def _send_reset_link(session: Session, act: Actor, *, request_token: str) -> Non
         act,
         person,
         "reset",
-        secret={"path": f"/reset/{token}"},
+        secret={"path": _create_link(session, act, person, RESET_LINK_LIFETIME)},
         expires_at=(act.at + RESET_LINK_LIFETIME).isoformat(),
         **emails.describe_request_origin(act, person.language),
     )
+
+
+def email_first_password_link(session: Session, act: Actor, *, person_id: str) -> None:
+    """Let an account without a password set one. The caller must check permissions. Raises `Conflict`."""
+    person, lifetime = (
+        db.lock_row(session, Person, person_id),
+        outbox.SECRET_LIFETIMES["identity/first_password"],
+    )
+    if person.password_hash is not None or person.disabled_at is not None:
+        raise Conflict(msg("This account already has a password, or is disabled."))
+    log.append(session, act, "identity:reset:asked", "account", {})
+    emails.send_account_email(
+        session,
+        act,
+        person,
+        "first_password",
+        secret={"path": _create_link(session, act, person, lifetime)},
+        expires_at=(act.at + lifetime).isoformat(),
+    )
+
+
+def _create_link(session: Session, act: Actor, person: Person, lifetime: timedelta) -> str:
+    """Return the path of a link that sets the person's password, and end the earlier ones."""
+    challenges.invalidate_challenges(session, act, kind=RESET_CHALLENGE, person_id=person.id)
+    token = challenges.issue_challenge(
+        session, act, kind=RESET_CHALLENGE, valid_for=lifetime, person_id=person.id
+    )
+    return f"/reset/{token}"
 
 
 def _is_email_limit_reached(session: Session, act: Actor, person_id: str) -> bool:

@@ -58,9 +58,16 @@ def get_sign_in_proof(
         return None
     # A new emailed code renews a code session, and is its only means of step-up authentication.
     signed_in_at = view.factors[-1].at if get_code_request_id(view.factors) else view.created_at
+    signed_in_at = next((f.at for f in view.factors if f.kind is FactorKind.oidc), signed_in_at)
     if act.at - signed_in_at > SIGN_IN_GRACE:
         return None
     return StepUpProof(permission, about, act.at, view.factors, from_sign_in=True)
+
+
+def can_confirm_by_sso(act: Actor, permission: Permission) -> bool:
+    """Return True if a company's user can renew `get_sign_in_proof` at their identity provider."""
+    has_provider = any(factor.kind is FactorKind.oidc for factor in act.factors)
+    return has_provider and act.member_id is not None and permission not in _ALWAYS_PROMPTED
 
 
 def get_step_up_factors(

@@ -26,6 +26,27 @@ def _linked_account_query(person_id: str) -> sa.Executable:
     return sa.select(OidcIdentity.id).where(OidcIdentity.person_id == person_id).limit(1)
 
 
+def map_linked_providers(session: Session, person_id: str) -> dict[str | None, str]:
+    """Return the ids of the enabled providers to which the person is linked, by member id."""
+    return {row.member_id: row.id for row in _linked_providers_query(session, person_id)}
+
+
+@db.prepared_query
+def _linked_providers_query(person_id: str) -> sa.Executable:
+    return (
+        sa.select(OidcProvider.member_id, OidcProvider.id)
+        .join(OidcIdentity, OidcIdentity.provider_id == OidcProvider.id)
+        .where(OidcIdentity.person_id == person_id, OidcProvider.disabled_at.is_(None))
+        .order_by(OidcIdentity.last_used_at)
+    )
+
+
+def has_password_or_passkey(session: Session, person_id: str) -> bool:
+    """Return True if the person can sign in to their account without an identity provider."""
+    factors = enrolled_factors(session, person_id)
+    return factors.has_password or bool(factors.passkeys)
+
+
 def is_covered_by_sso(session: Session, *, member_id: str, email: str) -> bool:
     """Return True if the member has an enabled identity provider for the domain of *email*."""
     return any(get_email_domain(email) in row.domains for row in _provider_domains_query(session, member_id))

@@ -66,11 +66,8 @@ def _check_capabilities(metadata: ProviderMetadata, client: OidcClient) -> Itera
     # The well-known providers send claims that they do not list, such as Keycloak's email_verified.
     if metadata.preset is not None or not metadata.claims:
         return
-    if "email" not in metadata.claims or not {"email_verified", "xms_edov"} & metadata.claims:
-        yield msg(
-            "The identity provider does not list both email and email_verified in claims_supported. "
-            "Invitations require these claims."
-        )
+    if "email" not in metadata.claims:
+        yield msg("The identity provider does not list email in claims_supported. Invitations require it.")
     if client.max_age is not None and "auth_time" not in metadata.claims:
         yield msg(
             "The identity provider does not list auth_time in claims_supported. Enable the claim, or clear "

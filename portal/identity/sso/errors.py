@@ -84,9 +84,9 @@ ADVICE: Final[Mapping[str, LazyMessage]] = {
         "account”, then use it to confirm your identity."
     ),
     "hosted-domain": msg("Try again and select your company account, not a personal one."),
-    "email-unverified": msg(
-        "Show this page to your IT department. In the meantime, you can accept the invitation with a "
-        "password and link your company account afterwards."
+    "email-unverified": msg("Show this page to your IT department."),
+    "email-other": msg(
+        "Only the invited person can accept. If your address has changed, ask the association to correct it."
     ),
     "unknown": msg(
         "Sign in with your password, then link your company account under “Your account”. If you are "
@@ -99,7 +99,7 @@ ADVICE: Final[Mapping[str, LazyMessage]] = {
     ),
     "no-seat": msg("Contact your company admin."),
     "person-disabled": msg("Contact the association."),
-    "provider-disabled": msg("Sign in with your password."),
+    "provider-disabled": msg("Open your personal link again, or sign in with your password."),
     "invitation": msg("Open the link in your invitation email again."),
     "signed-in-as-other": msg("Sign out and try again."),
 }
@@ -128,3 +128,10 @@ class OidcError(PortalError):
     def next(self) -> LazyMessage:
         """Advice on what the user can do next."""
         return ADVICE.get(self.reason, _DEFAULT_ADVICE)
+
+
+class UnprovenAddressError(OidcError):
+    """The provider gave the invited address without verifying it. An emailed code can prove it instead."""
+
+    def __init__(self) -> None:
+        super().__init__("email-unverified")

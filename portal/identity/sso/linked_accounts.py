@@ -13,8 +13,8 @@ from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.identity.mfa.service import enrolled_factors
 from portal.identity.models import OidcIdentity, OidcProvider, Person
+from portal.identity.people.credentials import has_password_or_passkey
 from portal.identity.people.service import current_person
 from portal.identity.sso import providers
 from portal.identity.sso.discovery import get_issuer_host
@@ -82,7 +82,7 @@ def unlink_account(session: Session, act: Actor, *, link_id: str) -> None:
 
 def _has_other_sign_in_method(session: Session, person: Person, link_id: str) -> bool:
     """Return whether the person has a password, a passkey or another usable linked account."""
-    if person.password_hash is not None or enrolled_factors(session, person.id).passkeys:
+    if has_password_or_passkey(session, person.id):
         return True
     others = (
         sa.select(OidcIdentity.id)

@@ -32,7 +32,7 @@ from portal.identity.people import service as people
 from portal.identity.people.email_addresses import get_email_domain, is_same_mailbox
 from portal.identity.sessions import SessionGrant, open_session, rotate_session
 from portal.identity.sso import discovery, presets, providers
-from portal.identity.sso.errors import OidcError
+from portal.identity.sso.errors import OidcError, UnprovenAddressError
 from portal.identity.sso.providers import SsoConfig
 
 if TYPE_CHECKING:  # The client loads the JOSE libraries, which only single sign-on needs.
@@ -151,6 +151,21 @@ def start_sso_reauthentication(act: Actor, *, provider_id: str, browser: str, se
     return _start_flow(act, "again", provider_id, browser, setup, {"next": ""})
 
 
+def start_sso_confirmation(
+    act: Actor, *, provider_id: str, browser: str, setup: SsoConfig, next_page: str
+) -> str:
+    """Like `start_sso_reauthentication`, for any provider.
+
+    One that cannot report a new authentication, such as Google, signs the same person in afresh instead.
+    """
+    count_sso_attempt(act)
+    _require_session_provider(act, provider_id)
+    client = db.read(providers.get_oidc_client, act, provider_id=provider_id, setup=setup)
+    can_report = client.max_age is not None and presets.supports_reauthentication(client.issuer)
+    purpose = "again" if can_report else "new-session"
+    return _start_flow(act, purpose, provider_id, browser, setup, {"next": next_page})
+
+
 def _require_session_provider(act: Actor, provider_id: str) -> None:
     """Raise `NotFound` unless the actor's session was started with this provider."""
     provider_ids = [factor.detail.get("provider") for factor in act.factors if factor.kind is FactorKind.oidc]
@@ -172,7 +187,7 @@ def _start_flow(
     if purpose == "again":
         _require_reauthentication_support(client.issuer)
         client = replace(client, max_age=STEP_UP_MAX_AGE)
-    elif purpose != "sign-in" and client.max_age is not None:
+    elif purpose in {"link", "invitation"} and client.max_age is not None:
         client = replace(client, max_age=min(client.max_age, LINK_MAX_AGE))
     metadata = discovery.get_provider_metadata(client.issuer, setup.reach)
     nonce, verifier = secrets.token_urlsafe(32), secrets.token_urlsafe(48)
@@ -193,8 +208,9 @@ def _start_flow(
             "max_age": max_age,
         },
     )
+    prompts = purpose in {"again", "new-session"} and presets.supports_reauthentication(client.issuer)
     return sso_client.build_authorization_url(
-        metadata, client, state=state, nonce=nonce, verifier=verifier, anew=purpose == "again"
+        metadata, client, state=state, nonce=nonce, verifier=verifier, anew=prompts
     )
 
 
@@ -316,25 +332,36 @@ def _dispatch_callback(
         return SsoResult(None, next_page)
     if flow["purpose"] == "again":
         return SsoResult(_reauthenticate(session, act, context, flow), next_page, again=True)
-    if act.person_id is not None:
+    if flow["purpose"] == "new-session":
+        link = _require_same_person(act, context, flow)
+    elif act.person_id is not None:
         raise OidcError("signed-in-as-other")
     if flow["purpose"] == "invitation":
-        return _accept_invitation(session, act, context, flow["invitation"] or "")
+        grant = _accept_invitation(session, act, context, flow["invitation"] or "")
+        return SsoResult(grant, next_page, accepted=True)
     if link is None:
         raise OidcError("unknown")
     return SsoResult(_open_sso_session(session, act, context, link), next_page)
 
 
-def _reauthenticate(
-    session: Session, act: Actor, context: _CallbackContext, flow: Mapping[str, str | None]
-) -> SessionGrant:
-    """Renew the session with a fresh factor and token, provided that the same person signed in."""
+def _require_same_person(
+    act: Actor, context: _CallbackContext, flow: Mapping[str, str | None]
+) -> OidcIdentity:
+    """Return the link of the user who started the flow, or raise `OidcError` if someone else finished it."""
     link = context.link
     if act.person_id is None or act.person_id != flow["person"]:
         raise OidcError("signed-in-as-other")
     if link is None or link.person_id != act.person_id:
         raise OidcError("other-person")
     _require_session_provider(act, context.provider.id)
+    return link
+
+
+def _reauthenticate(
+    session: Session, act: Actor, context: _CallbackContext, flow: Mapping[str, str | None]
+) -> SessionGrant:
+    """Renew the session with a fresh factor and token, provided that the same person signed in."""
+    link = _require_same_person(act, context, flow)
     link.last_used_at = act.at
     grant = rotate_session(
         session, act, token=flow["token"] or "", factors=[_build_oidc_factor(act, context.provider, link)]
@@ -409,21 +436,26 @@ def _link_signed_in(session: Session, act: Actor, context: _CallbackContext, per
     _create_link(session, act, provider, session.get_one(Person, act.person_id), claims)
 
 
-def _accept_invitation(session: Session, act: Actor, context: _CallbackContext, token_hash: str) -> SsoResult:
+def _accept_invitation(
+    session: Session, act: Actor, context: _CallbackContext, token_hash: str
+) -> SessionGrant:
     """Accept an invitation with single sign-on instead of a new password.
 
-    The provider must return exactly the invited address, marked as verified and in one of its own domains.
+    The provider must return exactly the invited address, in one of its own domains. Unless it marks the
+    address as verified, the actor must have proved it with an emailed code.
     """
     provider, link, claims = context.provider, context.link, context.claims
     invitation = context.registry.invited(session, act, token_hash)
     if invitation is None or invitation.member_id != provider.member_id:
         raise OidcError("invitation")
-    if claims.email is None or not claims.email_verified:
+    if claims.email is None:
         raise OidcError("email-unverified")
     if get_email_domain(claims.email) not in provider.domains:
         raise OidcError("email-domain")
     if not is_same_mailbox(claims.email, invitation.email):
         raise OidcError("email-other")
+    if not claims.email_verified and act.proven_invitation != token_hash:
+        raise UnprovenAddressError
     if link is None:
         link = _create_linked_person(session, act, provider, invitation, claims)
     elif not is_same_mailbox(session.get_one(Person, link.person_id).email, invitation.email):
@@ -431,7 +463,7 @@ def _accept_invitation(session: Session, act: Actor, context: _CallbackContext, 
     if session.get_one(Person, link.person_id).disabled_at is not None:
         raise OidcError("person-disabled")
     context.registry.accept(session, replace(act, person_id=link.person_id), token_hash)
-    return SsoResult(_open_sso_session(session, act, context, link), "", accepted=True)
+    return _open_sso_session(session, act, context, link)
 
 
 def _create_linked_person(

@@ -35,6 +35,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.forms import PasskeyForm, SecondFactorForm, SignInForm
+from portal.identity.views import sso_forms
 from portal.identity.views.base import bp
 from portal.web import code_sessions
 from portal.web.access import public
@@ -283,6 +284,8 @@ def sign_in_needed(error: SignInRequiredError) -> ResponseReturnValue:
     saved_form = capture_form()
     if wants_json() or saved_form is None:
         return handle_portal_error(error)
+    if page := sso_forms.offer_sign_in(saved_form):
+        return page, 401
     form = SignInForm(formdata=None, next=get_return_path(), kept=saved_form.sealed())
     passkey = PasskeyForm(formdata=None, next=form.next.data, kept=form.kept.data)
     page = render_template(
@@ -321,11 +324,15 @@ def render_resubmit_page(again: SavedForm, entered: identity.SessionGrant) -> Re
     return render_saved_form(again)
 
 
-def render_saved_form(saved: SavedForm) -> str:
-    """Render the page that resubmits a preserved form under the seat for which it was filled in."""
+def render_saved_form(saved: SavedForm, *, is_confirmed: bool = False) -> str:
+    """Render the page that resubmits a preserved form under the seat for which it was filled in.
+
+    *is_confirmed* means that the user has come straight from confirming their identity for this form.
+    """
     return render_template(
         "identity/send_again.html",
         saved_form=saved,
+        is_confirmed=is_confirmed,
         fields=[(name, value) for name, value in saved.fields if name != SEAT_FIELD],
         seat=dict(saved.fields).get(SEAT_FIELD),
         seat_name=SEAT_FIELD,

@@ -25,9 +25,10 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.sso import login
-from portal.identity.sso.errors import OidcError
+from portal.identity.sso.errors import OidcError, UnprovenAddressError
+from portal.identity.views import invitation_proof, sso_forms
 from portal.identity.views.base import bp
-from portal.identity.views.login import start_browser_session
+from portal.identity.views.login import render_saved_form, start_browser_session
 from portal.web.access import public, route
 from portal.web.context import current_actor, get_signed_in_user, store_session_token
 from portal.web.form_errors import collect_form_errors
@@ -39,6 +40,8 @@ from portal.web.responses import flash_and_redirect, handle_portal_error, wants_
 
 _BROWSER_SECRET_KEY = "oidc"  # noqa: S105 - a key in the session cookie
 """Session key of the secret that binds a sign-in to this browser."""
+_INVITATION_KEY = "oidc_invitation"
+"""Session key of the path of the invitation that is being accepted."""
 
 
 def current_sso_config() -> identity.SsoConfig:
@@ -60,6 +63,8 @@ def not_believed(error: OidcError) -> ResponseReturnValue:
     """Show why single sign-on failed and what to do next."""
     if wants_json():
         return handle_portal_error(error)
+    if isinstance(error, UnprovenAddressError) and (action := session.get(_INVITATION_KEY)):
+        return render_template("identity/oidc_unverified.html", error=error, action=action), error.status
     return render_template("identity/oidc_refused.html", error=error, at=datetime.now(UTC)), error.status
 
 
@@ -102,11 +107,18 @@ def company() -> ResponseReturnValue:
 
 @public(bp, "/oidc/<provider_id>/start")
 def oidc_start(provider_id: str) -> ResponseReturnValue:
-    """Redirect to the provider to sign in or, given an invitation token, to accept the invitation."""
+    """Redirect to the provider to sign in or, given an invitation token, to accept the invitation.
+
+    With ``form``, the sign-in returns here, where that stored form is offered to be sent.
+    """
     token, next_page = request.args.get("invitation", ""), validate_local_path(request.args.get("next")) or ""
     if current_user.is_authenticated:
         if token:
             raise OidcError("signed-in-as-other")
+        if saved := sso_forms.load_form(request.args.get("form", "")):
+            if get_signed_in_user().needs_second_factor:
+                return redirect(url_for("identity.second_factor", next=_get_form_path(provider_id)), 303)
+            return render_saved_form(saved, is_confirmed=True)
         return redirect(next_page or url_for("desk.home"), 303)
     if _is_head():
         return redirect(
@@ -115,15 +127,23 @@ def oidc_start(provider_id: str) -> ResponseReturnValue:
             ),
             303,
         )
+    if token:
+        session[_INVITATION_KEY] = url_for("members.invitation", token=token, next=next_page or None)
     url = identity.start_sso_sign_in(
         current_actor(),
         provider_id=provider_id,
         browser=_get_browser_secret(),
         setup=current_sso_config(),
-        next_page=next_page,
+        next_page=_get_form_path(provider_id) or next_page,
         invitation=identity.hash_token(token) if token else "",
     )
     return redirect(url, 303)
+
+
+def _get_form_path(provider_id: str) -> str | None:
+    """Return the page that offers the stored form which the URL names, if it names one."""
+    digest = request.args.get("form")
+    return url_for("identity.oidc_start", provider_id=provider_id, form=digest) if digest else None
 
 
 @route(bp, "/oidc/<provider_id>/again", Permission.own_account_use)
@@ -133,6 +153,14 @@ def oidc_again(provider_id: str) -> ResponseReturnValue:
     if _is_head():
         url = identity.get_authorization_endpoint(
             act, provider_id=provider_id, setup=current_sso_config(), again=True
+        )
+    elif path := _get_form_path(provider_id):
+        url = login.start_sso_confirmation(
+            act,
+            provider_id=provider_id,
+            setup=current_sso_config(),
+            browser=_get_browser_secret(),
+            next_page=path,
         )
     else:
         url = identity.start_sso_reauthentication(
@@ -147,7 +175,7 @@ def oidc_callback(provider_id: str) -> ResponseReturnValue:
     if _is_head():
         raise OidcError("state")
     result = identity.complete_sso_flow(
-        current_actor(),
+        invitation_proof.get_actor_with_proof(),
         provider_id=provider_id,
         response=_parse_callback(),
         browser=session.get(_BROWSER_SECRET_KEY, ""),
@@ -155,16 +183,21 @@ def oidc_callback(provider_id: str) -> ResponseReturnValue:
         registry=_get_sso_registry(),
         token=get_signed_in_user().token if current_user.is_authenticated else "",
     )
-    if result.again and result.entered is not None:
-        store_session_token(result.entered.token)
-        message = msg("You have signed in again. Return to the previous page or continue from here.")
-        return flash_and_redirect(message, "identity.second_factor")
     if result.entered is None:
         return flash_and_redirect(msg("Company account linked."), "identity.company_links")
-    start_browser_session(result.entered)
+    if result.again:
+        store_session_token(result.entered.token)
+    else:
+        start_browser_session(result.entered)
+    sso_forms.record_sign_in(provider_id, result.entered.person_id)
+    if target := validate_local_path(result.next):
+        return redirect(target, 303)
+    if result.again:
+        message = msg("You have signed in again. Return to the previous page or continue from here.")
+        return flash_and_redirect(message, "identity.second_factor")
     if result.accepted:
         return flash_and_redirect(msg("Invitation accepted."), "desk.home")
-    return redirect(validate_local_path(result.next) or url_for("desk.home"), 303)
+    return redirect(url_for("desk.home"), 303)
 
 
 def _is_head() -> bool:

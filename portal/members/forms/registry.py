@@ -208,6 +208,14 @@ class AcceptInvitationForm(Form):
     password = PasswordField(_l("Choose a password"), render_kw={"autocomplete": "new-password"})
 
 
+class InvitationCodeForm(Form):
+    """The emailed code that proves the invited address."""
+
+    email_code = StringField(
+        _l("Six-digit code"), render_kw={"autocomplete": "one-time-code", "inputmode": "numeric"}
+    )
+
+
 class DeclineInvitationForm(Form):
     """An optional reason for declining an invitation."""
 

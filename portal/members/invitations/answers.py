@@ -75,7 +75,21 @@ def lock_open_invitation_by_token(session: Session, act: Actor, token: str) -> I
 
 
 def lock_open_invitation(session: Session, act: Actor, hashed: str) -> Invitation:
-    """Lock and return the invitation with this token hash. Raises `Conflict` if it cannot be answered."""
+    """Lock and return the invitation with this token hash. Raises `Conflict` if the actor cannot answer it.
+
+    A letter's link may have been forwarded, so its holder must be signed in as the invitee or have proved
+    the address (`Actor.proven_invitation`).
+    """
+    row = lock_pending_invitation(session, act, hashed)
+    if row.in_letter_link and act.proven_invitation != hashed:
+        invitee = identity.find_person(session, row.email)
+        if invitee is None or invitee.id != act.person_id:
+            raise Conflict(msg("Confirm your email address before you answer this invitation."))
+    return row
+
+
+def lock_pending_invitation(session: Session, act: Actor, hashed: str) -> Invitation:
+    """Like `lock_open_invitation`, for proving the address. The caller must not answer the invitation."""
     row = _get_by_hash(session, hashed, lock=True)
     if row.state is InvitationState.accepted:
         raise Conflict(msg("This invitation has already been accepted. Sign in with your password."))
@@ -114,6 +128,10 @@ def accept_invitation(
     if person is None and (problem := get_invitee_name_error(name or row.name)):
         raise ValidationError([FieldError("name", problem)])
     if person is None or act.person_id is None:
+        if row.in_letter_link and identity.is_covered_by_sso(
+            session, member_id=row.member_id or "", email=row.email
+        ):
+            raise Conflict(msg("Accept this invitation with your company account."))
         if password is None:
             raise ValidationError([FieldError("password", msg("Choose a password."))])
         if person is None:
@@ -200,7 +218,7 @@ class SsoRegistryAdapter:
     def invited(self, session: Session, act: Actor, token_hash: str) -> identity.SsoInvitation | None:
         """Return the invitation with this token hash, if it can currently be accepted."""
         try:
-            row = lock_open_invitation(session, act, token_hash)
+            row = lock_pending_invitation(session, act, token_hash)
         except PortalError:
             return None
         if not row.roles:

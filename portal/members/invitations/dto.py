@@ -66,6 +66,7 @@ def build_invitation_view(
         answered_at=row.answered_at,
         follows_id=row.follows_id,
         for_contact=row.for_contact,
+        in_letter_link=row.in_letter_link,
     )
 
 

@@ -198,6 +198,7 @@ def attach_token(session: Session, act: Actor, invitation_id: str | None, token:
     """Make *token* the link of the invitation, if it is still pending, and restart its lifetime."""
     if row := _find_pending(session, invitation_id, lock=True):
         row.token_hash, row.sent_at, row.expires_at = hash_token(token), act.at, act.at + INVITATION_LIFETIME
+        row.in_letter_link, row.wrong_codes = True, 0
 
 
 def is_opened_by(session: Session, act: Actor, invitation_id: str | None, token: str) -> bool:

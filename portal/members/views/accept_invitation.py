@@ -8,16 +8,24 @@ from flask_login import current_user
 
 from portal import db
 from portal.core.actor import Actor
-from portal.core.errors import Conflict, Forbidden, ValidationError
+from portal.core.errors import Conflict, FieldError, Forbidden, RateLimitExceeded, ValidationError
 from portal.core.i18n.messages import msg
 from portal.identity import service as identity
+from portal.identity.login.emailed_codes import WRONG_CODE_MESSAGE
+from portal.identity.people.credentials import map_linked_providers
 from portal.identity.people.email_addresses import address_key
 from portal.identity.people.passwords import MIN_PASSWORD_LENGTH
-from portal.identity.views import login
+from portal.identity.views import invitation_proof, login
 from portal.identity.views.security import hide_url_from_referrer, resolve_link_token
 from portal.members import service as members
 from portal.members.forms.joining import NAME_FIELDS, JoinForm
-from portal.members.forms.registry import AcceptInvitationForm, DeclineInvitationForm, ReferralForm
+from portal.members.forms.registry import (
+    AcceptInvitationForm,
+    DeclineInvitationForm,
+    InvitationCodeForm,
+    ReferralForm,
+)
+from portal.members.invitations.codes import check_invitation_code, send_invitation_code
 from portal.members.invitations.joining import get_printed_names, has_joined, join_as_contact
 from portal.members.views.base import bp, switch_seat
 from portal.web.access import public
@@ -30,27 +38,35 @@ from portal.web.responses import flash_and_redirect, flash_message
 @public(bp, "/invitation/<token>", methods=["GET", "POST"])
 def invitation(token: str) -> ResponseReturnValue:
     """Show an invitation and handle the invitee's answer. GET changes nothing."""
-    act = current_actor()
+    act = invitation_proof.get_actor_with_proof()
     offer = resolve_link_token(act, members.read_invitation, token)
     answer = request.form.get("answer")
     accept = _build_accept_form(offer, is_submitted=answer == "accept")
     referral = ReferralForm(formdata=request.form if answer == "redirect" else None)
     decline = DeclineInvitationForm(formdata=request.form if answer == "decline" else None)
-    submitted: Form = {"redirect": referral, "decline": decline}.get(answer or "", accept)
+    code = InvitationCodeForm(formdata=request.form if answer == "code" else None)
+    forms = {"redirect": referral, "decline": decline, "code": code, "send_code": code}
+    submitted: Form = forms.get(answer or "", accept)
     if request.method == "POST" and offer.state == "accepted" and not offer.roles:  # A double click on Join.
         return redirect(url_for("members.invitation", token=token, joined=1), 303)
     if request.method != "POST" and _is_used(act, offer) and "joined" not in request.args:
-        return hide_url_from_referrer(redirect(url_for("desk.home", sign_in=1), 303))
+        target = validate_local_path(request.args.get("next")) or url_for("desk.home", sign_in=1)
+        return hide_url_from_referrer(redirect(target, 303))
     if request.method == "POST":
-        with submitted.catch_errors(ValidationError, Conflict):
+        with submitted.catch_errors(ValidationError, Conflict, RateLimitExceeded):
             if response := _handle_answer(act, token, submitted):
                 return response
+    if offer.in_letter_link:
+        invitation_proof.get_browser_token()  # Set it now, so that both requests of a double tap share it.
     page = render_template(
         "members/invitation.html",
         offer=offer,
         accept=accept,
         decline=decline,
         redirection=referral,
+        code=code,
+        awaits_code=answer == "code" or invitation_proof.awaits_code(token),
+        is_proven=act.proven_invitation == identity.hash_token(token),
         sent=submitted,
         problems=submitted.problems,
         companies=_list_providers(offer),
@@ -87,8 +103,11 @@ def _build_accept_form(offer: members.InvitationView, *, is_submitted: bool) -> 
 
 
 def _list_providers(offer: members.InvitationView) -> list[identity.ProviderView]:
-    """Return the member's identity providers that cover the invited email domain."""
+    """Return the member's identity providers that cover the address. An account must be linked to one."""
     providers = db.read(identity.find_providers_for_domain, current_actor(), address=offer.email)
+    if offer.has_account and (person := db.fetch(identity.find_person, offer.email)):
+        linked = db.fetch(map_linked_providers, person.id)
+        providers = tuple(provider for provider in providers if provider.id in linked.values())
     return [provider for provider in providers if provider.member_id == offer.member_id]
 
 
@@ -97,6 +116,8 @@ def _handle_answer(act: Actor, token: str, form: Form) -> ResponseReturnValue | 
     if isinstance(form, AcceptInvitationForm):
         accepts = request.form.get("answer") == "accept" and (act.person_id or form.validate())
         return _accept(act, token, form) if accepts else None
+    if isinstance(form, InvitationCodeForm):
+        return _send_or_check_code(act, token, form)
     if not form.validate():
         return None
     if isinstance(form, JoinForm):
@@ -117,6 +138,22 @@ def _handle_answer(act: Actor, token: str, form: Form) -> ResponseReturnValue | 
     elif isinstance(form, DeclineInvitationForm):
         db.run(members.decline_invitation, act, token=token, reason=form.reason.data or "")
     return redirect(url_for("members.invitation", token=token), 303)
+
+
+def _send_or_check_code(act: Actor, token: str, form: InvitationCodeForm) -> ResponseReturnValue:
+    browser_token, code = invitation_proof.get_browser_token(), form.email_code.data or ""
+    if request.form["answer"] == "send_code":
+        db.run(send_invitation_code, act, token=token, browser_token=browser_token)
+        if invitation_proof.awaits_code(token):
+            flash_message(msg("We have sent you a new code."))
+        invitation_proof.record_code_sent(token)
+    elif db.run(check_invitation_code, act, token=token, browser_token=browser_token, code=code):
+        invitation_proof.record_proof(token)
+        flash_message(msg("Your email address is confirmed. You can now answer the invitation."))
+    else:
+        form.email_code.data = ""
+        raise ValidationError([FieldError("email_code", WRONG_CODE_MESSAGE)])
+    return redirect(url_for("members.invitation", token=token, next=request.args.get("next")), 303)
 
 
 def _accept(act: Actor, token: str, form: AcceptInvitationForm) -> ResponseReturnValue:

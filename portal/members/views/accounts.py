@@ -19,6 +19,7 @@ from portal.core.errors import (
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.members import service as members
+from portal.members.accounts import send_password_link
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -40,12 +41,13 @@ _ACTIONS: dict[str, tuple[Callable[..., Any], LazyMessage]] = {
         msg("Two-step verification has been reset. The user can set it up again the next time they sign in."),
     ),
     "enable": (members.enable_person, msg("Account enabled.")),
+    "password": (send_password_link, msg("The user will be emailed a link for setting a password.")),
 }
 
 
 @route(bp, "/people/<person_id>", Permission.person_manage, methods=["GET", "POST"])
 def person(person_id: str) -> ResponseReturnValue:
-    """Show a person's account, and sign them out, disable or enable it, or reset their second factors."""
+    """Show a person's account, and apply one of the `_ACTIONS` to it."""
     view = db.read(members.get_account, current_actor(), person_id=person_id)
     form = AccountActionForm().bind_to(person_id)
     action, message = _ACTIONS.get(request.form.get("do", ""), (None, None))

@@ -15,13 +15,9 @@ from portal.core.permissions import POLICY, Permission, Role
 from portal.members import service as members
 from portal.members.invitations import signers
 from portal.signoffs.requests import links
+from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.requests.models import CASE_ID, IS_CURRENT, SignatureRequest
 from portal.signoffs.requests.stage import Stage
-
-
-def has_two_person_rule(session: Session) -> bool:
-    """Return True if one person must prepare a company's answer and another sign it."""
-    return bool(members.get_association(session).settings.get("two_people"))
 
 
 def invite_as_needed(
@@ -46,7 +42,7 @@ def invite_as_needed(
             )
         if row.member_id in without_preparer and not row.for_works:
             row.invitation_id = signers.invite_manager(session, act, invitee, about=about, keep=keep)
-        elif not is_strict and row.id in signing_in and not signers.has_account(session, row.email):
+        elif not is_strict and row.id in signing_in and links.lacks_account(session, row):
             if not act.is_staff:
                 raise Forbidden(
                     msg("This person needs an account first. Ask the association to send the request.")

@@ -9,7 +9,7 @@ import hmac
 import secrets
 import unicodedata
 from collections.abc import Callable, Mapping, Sequence
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import Any, Final, NamedTuple, TypeVar
 
 import sqlalchemy as sa
@@ -21,25 +21,23 @@ from portal.core.actor import SIGN_IN_PAGE, Actor, Factor, FactorKind, get_code_
 from portal.core.encryption import get_current_secret
 from portal.core.errors import FieldError, Forbidden, ValidationError
 from portal.core.i18n.messages import msg
-from portal.core.ids import new_id
 from portal.identity import rate_limits
 from portal.identity import service as identity
-from portal.identity.login.emailed_codes import MAX_LIVE_CODES
+from portal.identity.login.emailed_codes import (
+    CODE_LIFETIME,
+    MAX_LIVE_CODES,
+    MAX_WRONG_CODES,
+    WRONG_CODE_MESSAGE,
+    queue_code_email,
+)
 from portal.identity.login.step_up import SIGN_IN_GRACE
 from portal.members.invitations.joining import join_by_code
-from portal.notifications import mailer, outbox
+from portal.notifications import mailer
 from portal.signoffs.requests import case, links
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.sign_on.models import SignOnRequest
 
-CODE_LIFETIME: Final = outbox.SECRET_LIFETIMES["signoffs/code"]
-MAX_WRONG_CODES: Final = 20
-"""Wrong guesses in a row after which a request accepts no code, until staff send it again."""
-
-WRONG_CODE_MESSAGE: Final = msg(
-    "The code is incorrect or has expired. Use the latest code or request a new one."
-)
 NO_CODE_MESSAGE: Final = msg("You cannot use an emailed code here. Sign in to continue.")
 _ENTERED_FOR: Final = "entered_for"
 """In the factor of a reused code, the id of the request for which it was entered, or `SIGN_IN_PAGE`."""
@@ -84,20 +82,6 @@ def email_code(session: Session, act: Actor, row: _CodeHolder, context: Mapping[
     row.earlier_codes = [[live.hash, live.sent_at.isoformat()] for live in earlier] or None
     row.code_hash, row.code_sent_at = _hash_code(row, code), act.at
     queue_code_email(session, act, row.email, code, context)
-
-
-def queue_code_email(session: Session, act: Actor, to: str, code: str, context: Mapping[str, Any]) -> None:
-    """Queue the email that delivers a code."""
-    outbox.enqueue_message(
-        session,
-        act,
-        key=f"signoffs/code:{new_id()}",
-        to=to,
-        language=act.language,
-        template="signoffs/code",
-        context={**context, "minutes": CODE_LIFETIME // timedelta(minutes=1)},
-        secret={"code": code},
-    )
 
 
 def consume_code(

@@ -75,6 +75,10 @@ class LinkView:
     """Whether the invitation that the link opens is for someone who already has an account."""
     must_ask_association: bool = False
     """Whether the holder needs an invitation that a new link would not bring."""
+    provider_id: str | None = None
+    """The company's identity provider, if the holder must sign in and has an account there."""
+    needs_password: bool = False
+    """Whether the holder must sign in to an account that has no way of doing so for this company."""
 
     @property
     def round_id(self) -> str | None:

@@ -18,10 +18,12 @@ from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.drafting import service as drafting
 from portal.identity import service as identity
+from portal.identity.people.credentials import has_password_or_passkey, map_linked_providers
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
 from portal.members.invitations import signers
+from portal.members.invitations.dto import find_account
 from portal.members.member_merge import get_company_id, map_merged_ids
 from portal.members.registry.membership import is_former_member, list_former_ids
 from portal.notifications import outbox
@@ -188,7 +190,27 @@ def is_stranded(session: Session, row: SignatureRequest, stage: Stage) -> bool:
 
 
 def _is_uninvited(session: Session, row: SignatureRequest) -> bool:
-    return not (signers.is_pending(session, row.invitation_id) or signers.has_account(session, row.email))
+    return not signers.is_pending(session, row.invitation_id) and lacks_account(session, row)
+
+
+def lacks_account(session: Session, row: SignatureRequest) -> bool:
+    """Return True if the holder must accept an invitation before they can sign in.
+
+    That includes a removed user of the company's single sign-on, which admits only users with a seat.
+    """
+    person, company_id = find_account(session, row.email), get_company_id(session, row.member_id)
+    return person is None or (
+        company_id in map_linked_providers(session, person.id)
+        and all(seat.member_id != company_id for seat in members.list_person_seats(session, person.id))
+    )
+
+
+def _describe_account(session: Session, row: SignatureRequest) -> tuple[str | None, bool]:
+    """Return `LinkView.provider_id` and `LinkView.needs_password` for a holder who must sign in."""
+    if (person := find_account(session, row.email)) is None:
+        return None, False
+    provider_id = map_linked_providers(session, person.id).get(get_company_id(session, row.member_id))
+    return provider_id, not (provider_id or has_password_or_passkey(session, person.id))
 
 
 def must_ask_association(session: Session, row: SignatureRequest, stage: Stage) -> bool:
@@ -197,6 +219,11 @@ def must_ask_association(session: Session, row: SignatureRequest, stage: Stage) 
         return False
     emailed = row if row.invitation_id else case.get_letter_request(session, row, stage.letter_id)
     return is_stranded(session, emailed, stage)
+
+
+def has_two_person_rule(session: Session) -> bool:
+    """Return True if one person must prepare a company's answer and another sign it."""
+    return bool(members.get_association(session).settings.get("two_people"))
 
 
 def needs_second_factor(session: Session, stage: Stage) -> bool:
@@ -212,7 +239,7 @@ def has_stronger_sign_in(session: Session, email: str, company_id: str) -> bool:
     return person is not None and (
         person.disabled
         or identity.has_second_factor(session, person.id)
-        or identity.has_linked_account(session, person.id)
+        or bool(map_linked_providers(session, person.id))
     )
 
 
@@ -230,7 +257,10 @@ def open_link(session: Session, act: Actor, *, token: str, letter_id: str | None
     row = case.get_letter_request(session, linked, stage.letter_id)
     member_id = stage.entry_id or row.member_id
     must_sign_in = bool(list_needing_sign_in(session, [row], stage))
-    can_enrol = signers.is_opened_by(session, act, linked.invitation_id, token)
+    can_enrol = signers.is_opened_by(session, act, linked.invitation_id, token) and (
+        must_sign_in or has_two_person_rule(session)
+    )
+    provider_id, needs_password = _describe_account(session, row) if must_sign_in else (None, False)
     return LinkView(
         id=linked.id,
         round=stage.round,
@@ -257,7 +287,9 @@ def open_link(session: Session, act: Actor, *, token: str, letter_id: str | None
         comments_due=row.comments_due,
         for_supporter=stage.for_supporter,
         bypassed_letter_id=case.find_bypassed_letter_id(session, act.at, linked, stage),
-        needs_invitation=must_sign_in and not can_enrol and not signers.has_account(session, row.email),
+        needs_invitation=must_sign_in and not can_enrol and lacks_account(session, row),
+        provider_id=provider_id,
+        needs_password=needs_password,
         must_ask_association=must_sign_in and must_ask_association(session, linked, stage),
     )
 

@@ -54,19 +54,21 @@ from portal.signoffs.preconditions import (
     get_withdrawal_effect,
 )
 from portal.signoffs.requests.grants import is_outdated_suggestion
+from portal.signoffs.requests.mailbox import list_roles
 from portal.signoffs.rounds import deferral
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.schedule.signing_list import PastedTableError
 from portal.signoffs.views import unsent_answers
 from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, refresh_shown_field
+from portal.signoffs.views.company_binding import SIGNER_PARAMETER
 from portal.signoffs.views.receipts import redirect_to_thanks
 from portal.signoffs.views.signing_list import drop_replaced_paste, import_pasted_table, submit_works
 from portal.web.access import route
-from portal.web.context import current_actor, current_language
+from portal.web.context import current_actor, current_language, get_signed_in_user
 from portal.web.form_errors import to_form_errors
 from portal.web.installation import current_installation
 from portal.web.layout import apply_posted_language
-from portal.web.parameters import validate_local_path
+from portal.web.parameters import add_query, validate_local_path
 from portal.web.responses import flash_and_redirect, flash_message
 from portal.web.submissions.guard import has_own_key
 
@@ -90,12 +92,25 @@ def sign(round_id: str) -> ResponseReturnValue:
     if form.validate_on_submit() and not wants_to_edit(form):
         return process_answer(act, round_id, form)
     page = db.read(load_signing_page, act, source=round_id)
+    if request.method == "GET" and (request_id := _find_own_request(act, page.round)):
+        return redirect(add_query(request.full_path.rstrip("?"), **{SIGNER_PARAMETER: request_id}), 303)
     is_outdated = act.grant and act.grant.letter_id == page.round.letter_id and act.grant.round_id != round_id
     if is_outdated and request.method == "GET":
         return redirect(url_for("signoffs.letter", letter_id=page.round.letter_id), 303)
     if page.next_round_id and request.method == "POST":
         page = db.read(load_signing_page, act, source=page.next_round_id)
     return render_signing_page(page, form)
+
+
+def _find_own_request(act: Actor, view: RoundView) -> str | None:
+    """Return the id of the request through which a user can sign, if their seat does not let them."""
+    if act.grant or act.may(Permission.signoff_place) or SIGNER_PARAMETER in request.args:
+        return None
+    for role in db.read(list_roles, act, token=get_signed_in_user().token):
+        is_same_case = (role.member_id, role.grant.campaign_id) == (act.member_id, view.campaign_id)
+        if is_same_case and not role.grant.for_works:
+            return role.grant.request_id
+    return None
 
 
 def wants_to_edit(form: SignoffForm) -> bool:
@@ -127,6 +142,8 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm, uploaded: str =
     *uploaded* is as in `submit_works`.
     """
     prepares = request.form.get("do") == "prepare"
+    if not prepares:
+        form.require_step_up_method()
     try:
         submit_works(act, round_id, form, signs=not prepares, uploaded=uploaded)
         if prepares:

@@ -72,11 +72,15 @@ def has_own_seat(link: LinkView) -> bool:
     return link.needs_sign_in and not link.awaits_enrolment and current_actor().member_id == link.member_id
 
 
+@bp.app_template_global()
 def get_sign_in_url(link: LinkView, token: str) -> str:
-    """Return where to send a signer who cannot use a code: to enrolment or to the sign-in page."""
+    """Return where to send a signer who cannot use a code: enrolment, their provider or the sign-in page."""
+    here = url_for("signoffs.link", token=token, passage=request.args.get("passage"))
     if link.awaits_enrolment:
-        return url_for("members.invitation", token=token, next=url_for("signoffs.link", token=token))
-    return url_for("identity.sign_in", next=url_for("signoffs.link", token=token))
+        return url_for("members.invitation", token=token, next=here)
+    if link.provider_id:
+        return url_for("identity.oidc_start", provider_id=link.provider_id, next=here)
+    return url_for("identity.sign_in", next=here)
 
 
 def sign_in_with_code(token: str, code: str, link: LinkView | None = None) -> None:
@@ -222,8 +226,8 @@ def _list_account_requests(session: Session, user: identity.SessionView) -> list
         return [linked_id] if linked_id else []
     last = [cookie[_COOKIE_KEY]] if _COOKIE_KEY in cookie else []
     opened = list(dict.fromkeys([*last, *cookie.get(_OPENED_KEY, ())]))
-    if not opened:
-        return []
+    if not opened:  # After signing in again, only a resubmitted form knows its request.
+        return [key for key in request.form.getlist(SEAT_FIELD)[:1] if key != user.seat_id and key.isalnum()]
     signed_for = scope.find_member_and_letter(session, arguments)[0] if "signoff_id" in arguments else None
     company_id = get_company_id(session, signed_for) if signed_for else find_named_company(session)
     own = [key for key in opened if key == request.form.get(SEAT_FIELD)]

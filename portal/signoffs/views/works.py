@@ -204,6 +204,8 @@ def confirm_works(round_id: str | None = None, letter_id: str | None = None) -> 
         return response
     if has_changed_settings(request.form, WORKS_SCHEMA):
         return apply_changed_settings(stage.campaign_id)
+    if signed_id:
+        answer.require_step_up_method()
     shown, add = ConfirmUploadForm().shown.data or "", "keep_others" in request.form
     result = db.run(participation.adopt_upload, act, letter_id=stage.letter_id, shown=shown, add=add)
     if result.task_id is not None:

@@ -13,6 +13,7 @@ from portal.notifications import mailer
 from portal.notifications.models import Message
 from portal.signoffs.requests import codes
 from portal.signoffs.requests import service as requests
+from tests.application.small_app import submit
 from tests.signoffs.scenario import CONSENTS
 
 EMAIL = "counsel@company.example"
@@ -22,6 +23,17 @@ PASSWORD = "kite harbour violin 57 maple"
 def anonymous_actor(**later):
     """Return an anonymous actor, now or that much later."""
     return replace(system_actor(datetime.now(UTC) + timedelta(**later)), roles=frozenset())
+
+
+def proven_invitee(token, **later):
+    """Return an anonymous actor who has entered the code for the invitation that *token* opens."""
+    return replace(anonymous_actor(**later), proven_invitation=identity.hash_token(token))
+
+
+def prove_address(client, path):
+    """Request and enter the code on the page of an invitation."""
+    submit(client, path, answer="send_code")
+    submit(client, path, answer="code", email_code=read_secret("signoffs/code")["code"])
 
 
 def configure(**settings):
@@ -85,12 +97,12 @@ def client_with(app, session_grant):
     return client
 
 
-def create_account(email=EMAIL):
+def create_account(email=EMAIL, name="Kana Mori"):
     return db.run(
         identity.create_person,
         anonymous_actor(),
         email=email,
-        name="Kana Mori",
+        name=name,
         language="en",
         password=PASSWORD,
     )

@@ -27,6 +27,7 @@ from tests.signoffs.requests.helpers import (
     create_account,
     manage,
     open_vote,
+    prove_address,
     send_request,
 )
 from tests.support.scenarios import corrections
@@ -120,6 +121,7 @@ def test_signature_request_at_strict_is_invitation_with_step_up_and_enrolment(ap
     token = send_request(vote)
     assert db.read(requests.open_link, anonymous_actor(), token=token).awaits_enrolment
     client, page = app.test_client(), f"/rounds/{vote.round.id}/sign"
+    prove_address(client, f"/invitation/{token}")
     fields = {"answer": "accept", "name": "Kana Mori", "password": PASSWORD}
     assert submit(client, f"/invitation/{token}?next={page}", **fields).location == page
     assert client.get(f"/sign/{token}", follow_redirects=True).request.path == "/account/second-factor"

@@ -13,6 +13,7 @@ from portal.rehearsal.scenario import PASSWORD
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.closing import close_due_rounds
 from tests.faults.clients import hidden_fields
+from tests.signoffs.requests.helpers import prove_address
 from tests.signoffs.scenario import STRICT
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.link_signer import (
@@ -166,6 +167,7 @@ def test_link_at_strict_leads_to_account_setup_instead_of_code(site):
     assert "Six-digit code" not in signer.start(task="works")
     assert not read_secrets("signoffs/code")
     enrol = unescape(re.search(r'href="([^"]*)">Set up your account', page)[1])
+    prove_address(signer.client, enrol)
     fields = hidden_fields(signer.client.get(enrol).text) | {
         "name": "Aoki Ren",
         "password": PASSWORD,

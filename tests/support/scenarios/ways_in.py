@@ -1,0 +1,177 @@
+"""People who reach a letter by link, sign-in code, password or single sign-on, following the pages."""
+
+import re
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import pyotp
+import pytest
+import time_machine
+
+from portal import db
+from portal.core.actor import StepUpProof
+from portal.drafting.imports.reader import import_text
+from portal.identity import service as identity
+from portal.identity.sso import discovery
+from portal.members import service as members
+from portal.sending.service import create_letter
+from tests.application.html_checks import ValidatingClient
+from tests.identity.sso.mock_provider import CLIENT, SECRET, ProviderFaults, run_mock_provider
+from tests.sending.link_visitor import JANE, Visitor, find_last
+from tests.signoffs.requests.helpers import PASSWORD
+from tests.support.scenarios.office import LETTER
+from tests.support.sessions import client_for, ensure_authenticator, next_code
+from tests.support.signing import read_submission
+
+ACME, _STAFF = "Acme, Inc.", "sam@ha.example"
+RECORDED = "Your answer has been recorded."
+COMPANY_SIGN_IN, COMPANY_ACCEPT = "Sign in with your company account", "Accept with your Acme account"
+
+
+class Employee(Visitor):
+    """A browser whose user reads the mail to *address*, and has that address at Acme's provider."""
+
+    def __init__(self, company, address, claims):
+        self.client = ValidatingClient(company.app, use_cookies=True)
+        self.address, self.server = address, company.server
+        self.claims = {"sub": address, "email": address, **claims}
+
+    @property
+    def link(self):
+        return find_last(self.address, r"/sign/[\w-]+")
+
+    def _show(self, response):
+        while response.location:
+            if response.location.startswith(self.server.issuer):
+                response = self._visit_provider(response)
+            else:
+                response = self.client.get(response.location)
+        self.url = response.request.full_path
+        return super()._show(response)
+
+    def _visit_provider(self, response):
+        """Sign in at the provider, which omits the claims that are None."""
+        self.authorization_url = response.location
+        self.server.faults = ProviderFaults(
+            claims=lambda usual: {k: v for k, v in (usual | self.claims).items() if v is not None},
+            userinfo=lambda _usual: {k: v for k, v in self.claims.items() if v is not None},
+        )
+        callback = re.sub(r"\w+$", "callback", response.request.path)
+        return self.client.get(callback, query_string=self.server.authorize(response.location))
+
+    def open(self, path):
+        return self._show(self.client.get(path))
+
+    def press(self, label, **fields):
+        buttons = self.page.xpath("//main//button[normalize-space()=$label]", label=label)
+        assert buttons, self.text
+        action, values = read_submission(buttons[0])
+        return self._show(self.client.post(action or self.url, data=values | fields))
+
+    def post(self, path, **fields):
+        """Send a form that the page may not offer."""
+        token = self.page.xpath("//input[@name='csrf_token']/@value")[0]
+        return self._show(self.client.post(path, data={**fields, "csrf_token": token}))
+
+    def has_field(self, name):
+        return bool(self.page.xpath("//main//*[@name=$name][not(@type='hidden')]", name=name))
+
+    def prove_address(self):
+        return self.press("Email me a code").enter_code()
+
+    def choose_password(self):
+        return self.press("Accept invitation", password=PASSWORD).pass_second_step()
+
+    def pass_second_step(self):
+        """Set up or use an authenticator app, if the page asks."""
+        for secret in self.page.find_class("secret"):
+            code = pyotp.TOTP(secret.text_content().replace("-", "")).now()
+            return self.press("Verify and continue", new_code=code)
+        if self.has_field("code") and not self.has_field("naming"):
+            return self.press("Continue", code=next_code(self.address))
+        return self
+
+    def enter_password(self):
+        return self.press("Sign in", email=self.address, password=PASSWORD).pass_second_step()
+
+    def enter_sign_in_code(self):
+        self.press("Email me a code", email=self.address)
+        return self.press("Sign in", email_code=find_last(self.address, r"(?m)^\s*(\d{10})\s*$"))
+
+    def approve(self, **fields):
+        """Press "Approve and sign", with the credential that the form asks for."""
+        if self.has_field("password"):
+            fields["password"] = PASSWORD
+        elif "authenticator app" in self.text and self.has_field("code"):
+            fields["code"] = next_code(self.address)
+        return self.press("Approve and sign", **{"title": "Counsel", **fields})
+
+
+class Company:
+    """Acme in the `Office` scenario, with a provider that is not yet connected and a clock to move."""
+
+    def __init__(self, app, office, server, clock):
+        self.app, self.office, self.server, self.clock = app, office, server, clock
+        self.id = office.members[ACME]
+
+    def browse_as(self, address=JANE, **claims):
+        return Employee(self, address, claims)
+
+    def wait(self, **period):
+        self.clock.shift(timedelta(**period))
+
+    @property
+    def staff(self):
+        now = datetime.now(UTC)
+        return replace(self.office.staff, at=now, proof=StepUpProof(None, "", now))
+
+    def browse_as_staff(self):
+        ensure_authenticator(self.staff.person_id)
+        staff = self.browse_as(_STAFF)
+        staff.client = client_for(self.app, self.staff.person_id)
+        return staff
+
+    def get_staff_code(self):
+        return next_code(_STAFF)
+
+    def send(self, **options):
+        self.round = self.office.send(act=self.staff, **options)
+        self.works_path = f"/campaigns/{self.round.campaign_id}/works"
+
+    def send_next_letter(self, lines):
+        text, addressee = import_text(LETTER, markdown=True), {"names": {"en": "Treasury"}}
+        self.office.letter = db.run(create_letter, self.staff, addressee=addressee, imported=text)
+        self.send(lines=lines)
+
+    def invite(self, address, role, name="Jane Smith"):
+        """Send an invitation by itself, and return the invitee on its page."""
+        details = {"email": address, "name": name, "roles": [role], "authority": "Director"}
+        db.run(members.invite_person, self.staff, member_id=self.id, **details)
+        return self.browse_as(address).open(find_last(address, r"/invitation/[\w-]+"))
+
+    def add_provider(self, max_age=timedelta(hours=12)):
+        discovery.clear_discovery_cache()
+        self.provider_id = db.run(
+            identity.add_provider,
+            self.staff,
+            member_id=self.id,
+            setup=identity.build_sso_config(self.app.extensions["rensho-settings"]),
+            name="Acme",
+            issuer=self.server.issuer,
+            client_id=CLIENT,
+            secret=SECRET,
+            domains=["acme.example"],
+            max_age=max_age,
+        ).id
+
+    def disable_provider(self):
+        db.run(identity.disable_provider, self.staff, provider_id=self.provider_id)
+
+    def count(self, rows):
+        return self.office.column(f"SELECT count(*) FROM {rows}")[0]
+
+
+@pytest.fixture
+def acme(app, letter):
+    with run_mock_provider() as server, time_machine.travel(datetime.now(UTC)) as clock:
+        yield Company(app, letter, server, clock)
