@@ -15,6 +15,7 @@ from tests.identity.sso.conftest import setup
 from tests.identity.sso.test_certified_provider import portal as company
 from tests.identity.sso.world import TOKEN, SsoWorld, count_sign_in_rows, make_anonymous_actor
 from tests.journeys.people import Person, open_user_browser
+from tests.support.certified_provider import sign_in_at_provider
 from tests.support.db_snapshots import mark_as_migrated
 
 __all__ = ["company", "setup"]
@@ -31,15 +32,6 @@ def user(browser: Browser, company: SsoWorld) -> Iterator[Person]:
     # The provider's own pages load an external font, which this browser cannot reach.
     assert [message for message in person.browser_errors if "ERR_NAME_NOT_RESOLVED" not in message] == []
     person.page.context.close()
-
-
-def sign_in_at_provider(person: Person, login: str) -> None:
-    """Enter the name and password on the provider's pages, and give consent."""
-    with person.page.expect_navigation():
-        person.page.fill("input[name=login]", login)
-        person.page.fill("input[name=password]", "x")
-        person.page.click("button[type=submit]")
-    person.page.click("button[type=submit]")
 
 
 def start_company_sign_in(person: Person, email: str = "aya@mizuki.example") -> None:

@@ -1,13 +1,10 @@
 """Single sign-on against npm's certified oidc-provider, with an HTTP client and with Chromium."""
 
 import re
-import shutil
-import subprocess
 import threading
 from collections.abc import Iterator
 from html import unescape
 from http.cookiejar import CookieJar
-from pathlib import Path
 from urllib.parse import urlencode, urljoin, urlsplit
 from urllib.request import HTTPCookieProcessor, HTTPRedirectHandler, Request, build_opener
 
@@ -19,20 +16,15 @@ from portal.identity.sso import discovery
 from tests.identity.pages import Browser, small_app
 from tests.identity.sso.mock_provider import run_mock_provider
 from tests.identity.sso.world import TOKEN, SsoWorld, count_sign_in_rows
-from tests.support.programs import NPM
+from tests.support.certified_provider import CLIENT, SECRET, run_certified_provider
 from tests.support.scenarios.sso_flow import PASSWORD, signed_in
 from tests.support.servers import free_port, launch_browser
 from tests.support.sessions import restore_step_up
-
-HERE = Path(__file__).parent
-CLIENT, SECRET = "portal", "a secret of the portal, at least 32 bytes long"
 
 
 @pytest.fixture
 def portal(sqlite_database, setup, tmp_path) -> Iterator[SsoWorld]:
     """The portal, with Mizuki's provider running in a separate process on loopback."""
-    if shutil.which("node") is None or not (HERE / "node_modules" / "oidc-provider").is_dir():
-        pytest.skip(NPM.missing)
     portal_port, provider_port = free_port(), free_port()
     issuer = f"http://localhost:{provider_port}"
     with run_mock_provider() as unused:
@@ -46,21 +38,13 @@ def portal(sqlite_database, setup, tmp_path) -> Iterator[SsoWorld]:
     world.before = count_sign_in_rows()
     discovery.clear_discovery_cache()
     redirect = world.setup.redirect_uri(world.provider)
-    process = subprocess.Popen(
-        ["node", HERE / "provider.mjs", str(provider_port), CLIENT, SECRET, redirect],
-        stdout=subprocess.PIPE,
-        stderr=subprocess.DEVNULL,
-    )
     server = make_server("localhost", portal_port, app, threaded=True)
     thread = threading.Thread(target=server.serve_forever)
     thread.start()
     try:
-        assert process.stdout is not None
-        assert process.stdout.readline() == b"up\n"
-        yield world
+        with run_certified_provider(provider_port, redirect):
+            yield world
     finally:
-        process.terminate()
-        process.wait(10)
         server.shutdown()
         thread.join(5)
 
