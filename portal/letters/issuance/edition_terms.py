@@ -131,7 +131,8 @@ def _list_printed(letter: Letter, edition: EditionKind) -> list[Mapping[str, Any
     if uses_frozen_search(full) or "supplements" in full:
         return []
     omitted = {number for number, _field in find_omitted_fields(full, edition, works)}
-    return [exhibit for exhibit in get_edition_exhibits(full, edition) if exhibit["number"] not in omitted]
+    exhibits = get_edition_exhibits(full, edition)  # A recipient-only one may be an untitled placeholder.
+    return [exhibit for exhibit in exhibits if "title" in exhibit and exhibit["number"] not in omitted]
 
 
 def _list_blanked(full: Mapping[str, Any], edition: EditionKind) -> list[Mapping[str, Any]]:
