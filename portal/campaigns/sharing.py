@@ -7,6 +7,7 @@ delivery or inquiry, or else the text itself. Apart from `is_publishable`, readi
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from datetime import datetime
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -129,8 +130,12 @@ def keep_exhibit_text(
 
 def was_exhibit_text_kept(session: Session, campaign_id: str, text: str) -> bool:
     """Return True if staff have ever shared this *text* of an exhibit."""
-    subject = _name_decision(campaign_id, _EXHIBIT + text, digest_of(text))
-    return log.find_entry_position(session, _KEPT, subject) is not None
+    return find_sharing_time(session, campaign_id, text) is not None
+
+
+def find_sharing_time(session: Session, campaign_id: str, text: str) -> datetime | None:
+    """Return when staff last shared this *text* of an exhibit, if they did."""
+    return log.find_entry_time(session, _KEPT, _name_decision(campaign_id, _EXHIBIT + text, digest_of(text)))
 
 
 def _was_kept(session: Session, campaign_id: str, scope: str | None, mention: Mention) -> bool:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from functools import partial
 from typing import Any
 
 import sqlalchemy as sa
@@ -235,17 +236,27 @@ def map_exhibit_texts(exhibit: Mapping[str, Any]) -> dict[str, str]:
 
 
 def list_staying_texts(session: Session, campaign_id: str) -> set[str]:
-    """Return the texts of the exhibits that were sent and stay. Hiding one would show who had signed."""
+    """Return the texts of the exhibits that were sent and stay. Hiding one would show who had signed.
+
+    What was hidden when it was sent is left out, so that staff can still share it.
+    """
+    hides = partial(is_hidden, session, campaign_id)
     sent = list_staying_exhibits(session, campaign_id)
+    shown = [one for one in sent if not hides(list(map_exhibit_texts(one)))]
+    return {text for text in map_sent_texts(session, campaign_id, shown) if not hides(text)}
+
+
+def map_sent_texts(session: Session, campaign_id: str, sent: Sequence[Mapping[str, Any]]) -> dict[str, str]:
+    """Return `map_exhibit_texts` for the exhibits that were *sent*, both as frozen and as they were typed."""
     numbers = {exhibit["number"] for exhibit in sent}
-    texts = {text for exhibit in sent for text in map_exhibit_texts(exhibit)}
-    words = [text.split() for text in texts]  # A round tidies the spacing, and has no file names.
+    texts = {key: text for exhibit in sent for key, text in map_exhibit_texts(exhibit).items()}
+    words = [key.split() for key in texts]  # A round tidies the spacing, and has no file names.
     return texts | {
-        text
+        key: text
         for view in load_exhibits(session, campaign_id, include_removed=True)
         if view.number in numbers
-        for text in map_exhibit_texts(vars(view))
-        if text == view.file_name or text.split() in words
+        for key, text in map_exhibit_texts(vars(view)).items()
+        if key == view.file_name or key.split() in words
     }
 
 

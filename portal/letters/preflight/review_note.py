@@ -13,8 +13,10 @@ from portal.campaigns.secrets import list_terms, quote_exhibits
 from portal.campaigns.sharing import is_hidden
 from portal.campaigns.signing_rounds import list_public_exhibits, prints_exhibits_as_shown
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.statements import is_statement
 from portal.drafting.composition.brief import Publication
-from portal.evidence.service import load_exhibits, map_exhibit_texts
+from portal.evidence.printing import get_printed_details
+from portal.evidence.service import ExhibitView, load_exhibits, map_exhibit_texts
 from portal.letters.preflight.findings import Finding
 from portal.letters.record.redaction import list_member_names
 from portal.lib.mentions import Mention, Term, TermIndex
@@ -53,37 +55,65 @@ def note_mentions(
     if full["exhibits"] and prints_exhibits_as_shown(session, campaign_id):
         printed = quote_exhibits(list_public_exhibits(session, campaign_id))
         unprinted = TermIndex(secret, [*parties, *public], printed)
-        yield from _check_exhibits(
-            session, campaign_id, [unprinted, indexes[1]] if is_nameless else [unprinted]
-        )
+        exhibits = [one for one in load_exhibits(session, campaign_id) if not one.offered_by]
+        hidden = [
+            one
+            for one in exhibits
+            if is_hidden(session, campaign_id, [*map_exhibit_texts(vars(one)), get_printed_details(one)])
+        ]
+        yield from _check_hidden_exhibits(session, campaign_id, full, hidden)
+        shown = [one for one in exhibits if one not in hidden]
+        if found := _search_exhibits(shown, [unprinted, indexes[1]] if is_nameless else [unprinted]):
+            message = msg(
+                "The exhibits (%(numbers)s) may mention something that is not public: %(names)s. Every "
+                "company that you ask will see them, and they are printed as shown.",
+                numbers=", ".join(map(str, found)),
+                names=_join_terms(mention for mentions in found.values() for mention in mentions),
+            )
+            yield Finding("mention", message, fix="exhibit")
 
 
-def _check_exhibits(session: Session, campaign_id: str, indexes: Sequence[TermIndex]) -> Iterator[Finding]:
-    """Block each of staff's exhibits that is hidden, and list what the others mention in one warning."""
-    found: dict[str, list[Mention]] = {}
-    for exhibit in load_exhibits(session, campaign_id):
-        texts = [] if exhibit.offered_by else list(map_exhibit_texts(vars(exhibit)))
-        if is_hidden(session, campaign_id, texts):
+def _check_hidden_exhibits(
+    session: Session, campaign_id: str, full: Mapping[str, Any], hidden: Sequence[ExhibitView]
+) -> Iterator[Finding]:
+    """Block those that the public edition would print, and warn of what the others show the recipient."""
+    for exhibit in hidden:
+        if not exhibit.addressee_only:
             message = msg(
                 "Exhibit %(n)s is hidden from members. Share or remove it before you send the letter.",
                 n=exhibit.number,
             )
             yield Finding("hidden_exhibit", message, blocking=True, fix="exhibit")
-        elif mentions := [
-            mention
-            for index in indexes
-            for text in texts
-            for mention in index.find(text, is_title=text == exhibit.work)
-        ]:
-            found[str(exhibit.number)] = mentions
-    if found:
+    private = [exhibit for exhibit in hidden if exhibit.addressee_only]
+    if not private or is_statement(full["addressee"]):
+        return
+    secret, agreed = list_terms(session, campaign_id, edition="addressee")
+    printed = quote_exhibits(list_public_exhibits(session, campaign_id))
+    index = TermIndex(secret, [*map(Term, list_party_names(full)), *agreed], printed)
+    for number, mentions in _search_exhibits(private, [index]).items():
         message = msg(
-            "The exhibits (%(numbers)s) may mention something that is not public: %(names)s. Every company "
-            "that you ask will see them, and they are printed as shown.",
-            numbers=", ".join(found),
-            names=_join_terms(mention for mentions in found.values() for mention in mentions),
+            "Exhibit %(n)s will be printed for the recipient, but may mention something that is withheld "
+            "from them: %(names)s.",
+            n=number,
+            names=_join_terms(mentions),
         )
         yield Finding("mention", message, fix="exhibit")
+
+
+def _search_exhibits(
+    exhibits: Iterable[ExhibitView], indexes: Sequence[TermIndex]
+) -> dict[int, list[Mention]]:
+    """Map the number of each exhibit that has any mentions to them."""
+    found = {
+        exhibit.number: [
+            mention
+            for index in indexes
+            for text in map_exhibit_texts(vars(exhibit))
+            for mention in index.find(text, is_title=text == exhibit.work)
+        ]
+        for exhibit in exhibits
+    }
+    return {number: mentions for number, mentions in found.items() if mentions}
 
 
 def _describe(secrets: list[Mention], members: list[Mention], *, is_nameless: bool) -> LazyMessage:

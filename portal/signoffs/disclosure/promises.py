@@ -13,7 +13,9 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.campaigns.sharing import find_sharing_time, is_hidden
 from portal.core.digest import digest_of
+from portal.evidence.service import map_sent_texts
 from portal.members.member_merge import map_merged_ids
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import APPROVALS, Round, Signoff
@@ -39,11 +41,12 @@ def map_told_ids(
     """Map the number of each of a frame's *exhibits* to the companies that were told that it will stay.
 
     Any round of the case counts if it had the identical exhibit. A recorded approval's email always says so.
+    Nobody was told about an exhibit that was hidden from them when they signed.
     """
     if not exhibits:
         return {}
     shown = {row.id: row.frame["exhibits"] for row in _query_frames(session, campaign_id)}
-    approvals = sa.select(Signoff.member_id, Signoff.round_id, Signoff.act).where(
+    approvals = sa.select(Signoff.member_id, Signoff.round_id, Signoff.act, Signoff.at).where(
         Signoff.round_id.in_(list(shown)), Signoff.decision.in_(APPROVALS)
     )
     told = [
@@ -52,9 +55,23 @@ def map_told_ids(
         if row.act.get("recorded") or EXHIBITS_NOTICE in row.act.get("passages", ())
     ]
     return {
-        exhibit["number"]: {row.member_id for row in told if exhibit in shown[row.round_id]}
+        exhibit["number"]: _list_reader_ids(
+            session, campaign_id, exhibit, [row for row in told if exhibit in shown[row.round_id]]
+        )
         for exhibit in exhibits
     }
+
+
+def _list_reader_ids(
+    session: Session, campaign_id: str, exhibit: Mapping[str, Any], approvals: Sequence[Any]
+) -> set[str]:
+    """Return the companies that could see *exhibit* when they gave one of the *approvals*."""
+    if not (approvals and exhibit.get("addressee_only")):  # No other exhibit can be sent while it is hidden.
+        return {row.member_id for row in approvals}
+    texts = map_sent_texts(session, campaign_id, [exhibit])
+    shared_at = [at for text in texts.values() if (at := find_sharing_time(session, campaign_id, text))]
+    member_ids = {row.member_id for row in approvals if all(at <= row.at for at in shared_at)}
+    return {key for key in member_ids if not is_hidden(session, campaign_id, list(texts), key)}
 
 
 def list_promised_ids(session: Session, campaign_id: str) -> set[str]:

@@ -24,6 +24,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.readiness.signatory_checks import TYPED_SIGNATORIES
+from portal.evidence.printing import hide_printed_forms
 from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
 from portal.members.seats.authority import request_name_verification
@@ -215,6 +216,7 @@ def _insert_round(
     db.bulk_insert(
         session, RollEntry.__table__, [{"round_id": row.id, **serialize_roll_line(line)} for line in lines]
     )
+    hide_printed_forms(session, letter.campaign_id, letter_frame)
     return row
 
 
