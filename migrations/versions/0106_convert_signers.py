@@ -52,13 +52,14 @@ def upgrade() -> None:
         former = _list_replaced(rows) | {row.email_key for row in endings[member.id]} - {_key(member.email)}
         signer = _find_signer(member, rows, seats[member.id], former)
         former -= {_key(signer.email)} if signer else set()
-        _store(member, signer, former)
+        # An account signs by its role, so it needs an appointment only to come before a contact.
+        has_contact = member.email and _key(member.email) not in former
+        _store(member, signer if has_contact or signer not in seats[member.id] else None, former)
         holders = {row.campaign_id: row for row in rows if row.is_current}
         for row in drafts[member.id]:
             expected = holders.get(row.campaign_id, signer)
-            is_outdated = row.picked_id and _key(row.email) in former
-            if is_outdated or (expected and _is_same(member, row, expected)):
-                _make_reference(member, row, keeps_details=not is_outdated)
+            if expected and _is_same(member, row, expected):
+                _make_reference(member, row)
 
 
 def downgrade() -> None:
@@ -124,9 +125,9 @@ def _store(member: Any, signer: Any, former: set[str]) -> None:
         )
 
 
-def _make_reference(member: Any, row: Any, *, keeps_details: bool) -> None:
-    title = row.title if keeps_details and row.title != member.contact_title else ""
-    language = row.language if keeps_details else ""
+def _make_reference(member: Any, row: Any) -> None:
+    title = row.title if row.title != member.contact_title else ""
+    language = row.language
     _run(
         """
         UPDATE planned_signer SET is_reference = TRUE, picked_id = :member, name = :name, email = :email,
