@@ -1,4 +1,4 @@
-"""A draft that release 0.6 stored refers to each company's signer, unless staff typed someone else."""
+"""A draft that 0.6 or 0.7 stored refers to each company's signer, unless staff typed someone else."""
 
 import pytest
 
@@ -7,7 +7,10 @@ from portal.members.people.colleagues import get_person_entry_id
 from portal.sending.drafts import list_planned_signers
 from tests.upgrade.conftest import sign_in
 
-pytestmark = [pytest.mark.integration, pytest.mark.parametrize("baseline", ["89b999c1"], indirect=True)]
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.parametrize("baseline", ["89b999c1", "6f0a8feb"], indirect=True),
+]
 
 
 def read_draft(manifest):

@@ -1,4 +1,4 @@
-"""The signers and colleagues that release 0.6 stored keep their meaning after an upgrade."""
+"""The signers and colleagues that releases 0.6 and 0.7 stored keep their meaning after an upgrade."""
 
 import pytest
 
@@ -7,7 +7,10 @@ from portal.members.people.signers import get_company_signers
 from tests.upgrade.client import Browser
 from tests.upgrade.conftest import approve
 
-pytestmark = [pytest.mark.integration, pytest.mark.parametrize("baseline", ["89b999c1"], indirect=True)]
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.parametrize("baseline", ["89b999c1", "6f0a8feb"], indirect=True),
+]
 
 
 def test_each_company_keeps_the_signer_that_its_page_showed(upgraded_app, baseline):
@@ -15,7 +18,7 @@ def test_each_company_keeps_the_signer_that_its_page_showed(upgraded_app, baseli
     found = {key: {"name": person.name, "email": person.email} for key, person in signers.items()}
     expected = dict(baseline.manifest["company_signers"])
     # 0.6 showed a voided contact as the signer, but did not suggest them for a new letter.
-    del expected[baseline.manifest["companies"]["voided"]]
+    expected.pop(baseline.manifest["companies"]["voided"], None)
     assert found == expected
 
 
