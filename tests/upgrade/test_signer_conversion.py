@@ -1,4 +1,4 @@
-"""The upgrade from 0.6 chooses no signer on staff's behalf."""
+"""The upgrade from 0.6 chooses no signer on staff's behalf, and trusts no link that was already sent."""
 
 import shutil
 import sqlite3
@@ -8,7 +8,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.members.models import Seat
+from portal.members.models import Invitation, Seat
 from portal.members.people.signers import find_company_signer
 from portal.sending.drafts import list_planned_signers
 from tests.upgrade.conftest import run_command
@@ -54,3 +54,17 @@ def test_account_signs_only_while_it_has_the_role(baseline, upgrade_after, conta
     with db.get_database().write.begin() as connection:
         connection.execute(sa.update(Seat).values(roles=["viewer"]))
     assert db.fetch(find_company_signer, member_id) is None
+
+
+def test_only_invitations_that_a_letter_link_opens_need_proof_of_the_address(upgrade_after):
+    insert = (
+        "INSERT INTO invitation (id, token_hash, email, email_key, name, language, roles, title, authority, "
+        "state, created_at, sent_at, expires_at, sendings, by_staff, remind, reminders) "
+        "SELECT {}, 'a@b.example', 'a@b.example', {}, 'en', '[]', 'null', '', "
+        "'pending', sent_at, sent_at, sent_at, 1, 1, 0, 0 FROM signature_link LIMIT 1"
+    )
+    upgrade_after(
+        insert.format("id, token_hash", "'With a letter'"), insert.format("request_id, 'own'", "'Alone'")
+    )
+    marked = sa.select(Invitation.name).filter_by(in_letter_link=True)
+    assert db.fetch(lambda session: session.scalars(marked).all()) == ["With a letter"]

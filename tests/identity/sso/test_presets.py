@@ -192,8 +192,8 @@ def test_connection_test_fails_for_wrong_settings(sqlite_world, use_vendor, kind
 def test_connection_test_reports_missing_claims_bad_endpoint_and_disabled_provider(sqlite_world) -> None:
     for fields, problem in [
         ({"scopes_supported": ["openid"]}, "“email” scope"),
-        ({"claims_supported": ["sub", "email", "auth_time"]}, "email_verified"),
-        ({"claims_supported": ["sub", "email", "email_verified"]}, "auth_time"),
+        ({"claims_supported": ["sub", "auth_time"]}, "list email"),
+        ({"claims_supported": ["sub", "email"]}, "auth_time"),
     ]:
         sqlite_world.server.faults = ProviderFaults(
             metadata=lambda document, fields=fields: document | fields
