@@ -54,7 +54,7 @@ from portal.privacy.purge import read_retention_period
 from portal.signoffs.receipts.checkpoint import build_checkpoint_context
 from portal.signoffs.requests import codes, failed_emails, scope
 from portal.signoffs.requests.grants import GrantedRole
-from portal.signoffs.requests.link_holders import find_link_holders
+from portal.signoffs.requests.link_holders import find_link_holders, find_signer_to_ask
 from portal.signoffs.requests.removed_users import revoke_user_requests
 from portal.signoffs.rounds.preflight import PlannedLetter, configure_preflight
 from portal.signoffs.rounds.readiness import SealFacts
@@ -340,8 +340,8 @@ def install_preflight(house: Installation) -> None:
 
 
 def install_link_holders() -> None:
-    """Let the lower layers email the holders of personal links, and end a removed user's links."""
-    configure_link_holders(find_link_holders)
+    """Let the lower layers find signers and the holders of personal links, and end a removed user's links."""
+    configure_link_holders(find_link_holders, find_signer_to_ask)
     configure_request_revocation(revoke_user_requests)
 
 

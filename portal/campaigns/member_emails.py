@@ -1,6 +1,6 @@
 """Email a member's people about a campaign: its users, and those who act through a personal link.
 
-Personal links belong to `portal.signoffs`, which is in a higher layer. `portal.hooks` connects the two.
+Personal links and signers belong to `portal.signoffs`, a higher layer. `portal.hooks` connects the two.
 """
 
 from __future__ import annotations
@@ -12,7 +12,9 @@ from typing import Any, Self
 
 from sqlalchemy.orm import Session
 
+from portal.campaigns.choices import load_choices
 from portal.core.actor import Actor
+from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, LinkRecipient, email_company
@@ -37,14 +39,27 @@ class LinkHolder(LinkRecipient):
 
 
 LinkHolderFinder = Callable[[Session, str, Collection[str]], Sequence[LinkHolder]]
+_SignerFinder = Callable[[Session, Actor, str], str | None]
 
 _finder: LinkHolderFinder | None = None
+_signer_finder: _SignerFinder | None = None
 
 
-def configure_link_holders(finder: LinkHolderFinder | None) -> None:
-    """Install the implementation of `list_link_holders` for this process."""
-    global _finder  # noqa: PLW0603 - set at startup, like the mailer
-    _finder = finder
+def configure_link_holders(finder: LinkHolderFinder | None, signers: _SignerFinder | None = None) -> None:
+    """Install the implementations of `list_link_holders` and `find_list_signer` for this process."""
+    global _finder, _signer_finder
+    _finder, _signer_finder = finder, signers or _signer_finder
+
+
+def find_list_signer(session: Session, act: Actor, campaign_id: str) -> str | None:
+    """Return whom a company's user must ask to change its signed list, or None if they need not ask.
+
+    The name is empty if there is no signer. In a process without the application, any signature counts.
+    """
+    if _signer_finder:
+        return _signer_finder(session, act, campaign_id)
+    has_signed = load_choices(session, campaign_id, [act.member_id or ""])
+    return "" if has_signed and not act.may(Permission.signoff_place) else None
 
 
 def list_link_holders(

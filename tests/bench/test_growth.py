@@ -17,7 +17,7 @@ STATEMENT_LIMITS = {
     "staff home": 34,
     "status": 43,
     "member home": 45,
-    "works": 23,
+    "works": 26,
     "members": 17,
     "signing page by link": 19,
     "signing page, signed in": 40,

@@ -33,8 +33,8 @@ def test_helper_waits_for_a_revision_and_the_signer_then_sees_the_new_list(app, 
     omar = ask_for_list(app, letter, view)
     jane = Visitor(app).start_session().press("Approve and sign", title="Counsel", works_titles="Sun")
     assert "only its signer can change" in omar.press("Upload your works list").enter_code().text
-    assert "only its signer can change" in omar.follow("View list").text
-    assert omar.open(f"/rounds/{view.id}/works").status == 403
+    assert "only its signer can change" in omar.open(omar.link).follow("View list").text
+    assert "ask Jane Smith" in omar.open(f"/rounds/{view.id}/works").text
     assert "Ask a colleague" not in jane.open(f"/rounds/{view.id}/works").text
     revise(letter)
     omar.open(omar.link).follow("Replace list").upload()
@@ -49,7 +49,7 @@ def test_list_stays_locked_when_signing_is_reopened(app, letter):
     Visitor(app).sign()
     db.run(signoffs.close_round, letter.staff, round_id=view.id)
     db.run(reopen_round, letter.staff, round_id=view.id, deadline=view.deadline + timedelta(days=1))
-    assert omar.open(f"/rounds/{view.id}/works").status == 403
+    assert "only its signer can change" in omar.open(f"/rounds/{view.id}/works").text
 
 
 @pytest.mark.parametrize("with_list", [None, "y"])
@@ -70,7 +70,7 @@ def test_list_given_after_an_emailed_yes_is_left_out_unless_it_came_with_it(app,
         )
         assert ("so it is left out" in page.text) == ("leaves it out" in email) == (not with_list)
         assert db.fetch(tally.get_latest_answers, view.id)[member_id].works == (2 if with_list else 0)
-        assert omar.open(f"/rounds/{view.id}/works").status == 403
+        assert "only its signer can change" in omar.open(f"/rounds/{view.id}/works").text
         Visitor(app).start_session().press("Approve and sign", title="Counsel")
         assert db.fetch(tally.get_latest_answers, view.id)[member_id].works == 2
 

@@ -125,7 +125,7 @@ def test_colleague_comments_and_gives_the_list_until_the_company_signs(app, sent
     act = actor_at(app, start_code_session(get_token(OMAR)), f"/rounds/{sent.round.id}/sign")
     with pytest.raises(Forbidden):
         db.run(works.replace_rows, act, campaign_id=sent.letter.campaign_id, member_id=act.member_id, rows=[])
-    assert omar.open(f"/rounds/{sent.round.id}/works").status == 403
+    assert "only its signer can change" in omar.open(f"/rounds/{sent.round.id}/works").text
     assert (
         "only its signer can change" in Visitor(app, OMAR).press("Upload your works list").enter_code().text
     )

@@ -34,7 +34,6 @@ from portal.signoffs.rounds.deferral import get_deferrals
 MAX_TITLE = JOB_TITLE.max_length
 """Maximum length of a job title, in characters."""
 _MAX_NAME: Final = 200
-_LIST_PERMISSIONS: Final = (Permission.works_upload, Permission.works_edit, Permission.works_submit)
 
 
 @dataclass(frozen=True)
@@ -81,7 +80,7 @@ def find_granted_role(
         stage.for_supporter,
         bypassed_letter_id=case.find_bypassed_letter_id(session, act.at, row, stage) if uses_link else None,
         is_copy=row.is_copy,
-        denied=_list_denied(session, row, stage),
+        denied=frozenset({Permission.answer_prepare} if row.for_works else ()),
         has_left=has_left,
         needs_name=not row.name,
     )
@@ -97,14 +96,6 @@ def find_granted_role(
         title,
         name,
     )
-
-
-def _list_denied(session: Session, row: SignatureRequest, stage: Stage) -> frozenset[Permission]:
-    """Stop a colleague from preparing an answer, or changing a list that has been signed."""
-    if not row.for_works:
-        return frozenset()
-    has_signed = has_unissued_signature(session, stage.campaign_id, row.member_id)
-    return frozenset({Permission.answer_prepare, *(_LIST_PERMISSIONS if has_signed else ())})
 
 
 def has_unissued_signature(session: Session, campaign_id: str, member_id: str) -> bool:

@@ -19,6 +19,7 @@ from portal.works.fields.columns import WorkField
 from portal.works.fields.validation import WorkColumns, parse_work_columns
 from portal.works.lists import service as lists
 from portal.works.lists.earlier_restrictions import inherit_listings
+from portal.works.lists.signed import explain_list_lock
 
 
 class UnseenListError(StaleDataError):
@@ -95,6 +96,8 @@ def submit_entry(session: Session, act: Actor, *, round_id: str, entry: ListEntr
     rows = [row for row in parse_titles(entry.titles) if row.title not in entry.left_out]
     if not (rows or entry.earlier_id or lists.read_list(session, campaign_id, member_id)):
         return None
+    if not (rows or entry.earlier_id) and explain_list_lock(session, act, campaign_id):
+        return None  # A colleague can still prepare an answer.
     join_letter(session, act, letter_id=stage.letter_id)  # Locks the roll entry.
     lists.lock_or_create_list(session, act, campaign_id, member_id)
     saved = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)

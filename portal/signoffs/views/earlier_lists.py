@@ -32,6 +32,7 @@ from portal.works.fields.work import WorkListing, get_listing_labels
 from portal.works.formats import spreadsheet
 from portal.works.forms import WorksFileForm
 from portal.works.lists.earlier_restrictions import carry_restrictions
+from portal.works.lists.signed import require_list_unlocked
 from portal.works.submissions.reuse import has_own_list
 from portal.works.views.base import render_page
 
@@ -64,6 +65,7 @@ def reuse_works(letter_id: str) -> ResponseReturnValue:
     """Show the company's earlier list. A POST submits a copy of it, or opens the copy for editing."""
     act, form = current_actor(), Form()
     stage = db.read(get_own_stage, act, letter_id=letter_id)
+    db.read(require_list_unlocked, act, stage.campaign_id)
     if form.validate_on_submit():
         if stage.round_id and (response := keep_answer(stage.round_id, SignoffForm())):
             return response

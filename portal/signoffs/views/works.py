@@ -35,6 +35,7 @@ from portal.works import service as works
 from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.formats.spreadsheet import MAX_BYTES, ReadError, is_small_file
 from portal.works.forms import ConfirmUploadForm, WorksFileForm
+from portal.works.lists.signed import require_list_unlocked
 from portal.works.views.base import member_scope, redirect_to_task
 from portal.works.views.uploads import apply_changed_settings, start_import
 
@@ -147,6 +148,7 @@ def respond_to_upload(
         return _explain_closed(stage)
     if not stage.collects_works:
         raise Conflict(campaigns.NO_WORKS_MESSAGE)
+    db.read(require_list_unlocked, act, stage.campaign_id)
     if request.form.get("do") == "edit":
         db.run(participation.reopen_own_list, act, letter_id=stage.letter_id)
         return redirect(url_for("works.show", campaign_id=stage.campaign_id, _anchor="list"), 303)

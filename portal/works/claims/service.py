@@ -51,6 +51,7 @@ from portal.works.claims.restrictions import (
 from portal.works.dto import OwnClaim, ScheduleRow, WorkClaim
 from portal.works.fields.work import WorkRow
 from portal.works.lists.service import lock_works_list
+from portal.works.lists.signed import require_list_unlocked
 from portal.works.matching.identity import is_filler
 from portal.works.matching.keys import SharedWork
 from portal.works.models import SubmittedWork
@@ -262,6 +263,8 @@ def _record_answers(
                     n=MAX_SHARE_ANSWERS,
                 )
             )
+        if not answer.ours:  # This takes the work out of the letter.
+            require_list_unlocked(session, act, campaign_id)
         changes.append((claim, answer))
     decisions.write_answers(session, act, campaign_id, member_id, changes)
     return len(changes)

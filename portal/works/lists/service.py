@@ -27,6 +27,7 @@ from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.formats.spreadsheet import MAX_ROWS
 from portal.works.lists import totals, undo
 from portal.works.lists.earlier_restrictions import inherit_listings
+from portal.works.lists.signed import require_list_unlocked
 from portal.works.models import (
     LIST_TRANSITIONS,
     DraftWork,
@@ -439,7 +440,10 @@ def open_list_for_editing(
 
 
 def lock_or_create_list(session: Session, act: Actor, campaign_id: str, member_id: str) -> WorksList:
-    """Lock and return a participant's list in any state, creating it if necessary. For this package only."""
+    """Lock and return a participant's list in any state, creating it if necessary. For this package only.
+
+    Raise `SignedListError` if the company has signed and the actor cannot sign.
+    """
     campaigns.require_joined(session, campaign_id, member_id, or_invited=True)
     campaigns.ensure_joined(session, act, campaign_id, member_id)
     row = read_list(session, campaign_id, member_id)
@@ -459,7 +463,9 @@ def lock_or_create_list(session: Session, act: Actor, campaign_id: str, member_i
         campaigns.require_collects_works(session, campaign_id)
         session.add(row)
         session.flush()
-    return db.lock_row(session, WorksList, row.id)
+    locked = db.lock_row(session, WorksList, row.id)
+    require_list_unlocked(session, act, campaign_id)
+    return locked
 
 
 def reopen_list(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> None:

@@ -32,6 +32,7 @@ from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.formats.spreadsheet import SMALL_ROWS
 from portal.works.lists import totals
 from portal.works.lists.service import count_invalid_rows, find_list, lock_works_list
+from portal.works.lists.signed import require_list_unlocked
 from portal.works.models import (
     LIST_TRANSITIONS,
     DraftWork,
@@ -143,6 +144,7 @@ def submit_list(
     if consent not in set(WorkListing):
         raise ValidationError([FieldError("consent", msg("Choose where your works may be listed."))])
     works_list = lock_works_list(session, campaign_id, member_id)
+    require_list_unlocked(session, act, campaign_id)
     if shown is not None and works_list.version != shown:
         raise StaleDataError(msg("The list has changed since you opened it. Review it before you submit."))
     return submit_locked_list(session, act, works_list, WorkListing(consent))

@@ -14,7 +14,10 @@ from portal.campaigns.choices import load_choices
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.permissions import Permission
+from portal.web.access import get_endpoint_access
 from portal.web.context import current_actor
+from portal.web.responses import flash_problem
 from portal.works.fields.schema import FIELD_LABELS
 from portal.works.fields.work import (
     KIND_LABELS,
@@ -26,10 +29,13 @@ from portal.works.fields.work import (
     get_listing_labels,
 )
 from portal.works.filters import STATE_LABELS
+from portal.works.lists.signed import SignedListError, explain_list_lock, require_list_unlocked
 
 bp = Blueprint("works", __name__)
 
 COLUMN_LABELS: dict[str, LazyMessage | str] = {field.value: label for field, label in FIELD_LABELS.items()}
+_LIST_PERMISSIONS = (Permission.works_upload, Permission.works_edit, Permission.works_submit)
+_WORK_FORMS = ("works.new_row", "works.edit_row", "works.mend")
 
 
 @bp.before_request
@@ -39,6 +45,30 @@ def reject_campaign_without_works() -> None:
         act = current_actor()
         if not db.read(campaigns.get_campaign, act, campaign_id).collects_works:
             raise Conflict(campaigns.NO_WORKS_MESSAGE)
+
+
+@bp.before_request
+def _leave_locked_forms() -> None:
+    """Offer no form whose result would be refused. A typed work is refused on its form, which keeps it."""
+    is_exempt = request.method == "POST" and (
+        request.endpoint in _WORK_FORMS or request.form.get("do") == "discard"
+    )
+    if get_endpoint_access(request.endpoint or "") in _LIST_PERMISSIONS and not is_exempt:
+        db.read(require_list_unlocked, current_actor(), (request.view_args or {})["campaign_id"])
+
+
+@bp.app_errorhandler(SignedListError)
+def _show_locked_list(error: SignedListError) -> ResponseReturnValue:
+    """Go to the list, which says why it is locked and whom to ask."""
+    if request.method == "POST":
+        flash_problem(msg("Your list has not changed."))
+    url = url_for("works.show", campaign_id=error.campaign_id)
+    return ("", 204, {"HX-Redirect": url}) if request.headers.get("HX-Request") else redirect(url, 303)
+
+
+@bp.app_template_global("explain_list_lock")
+def _explain_list_lock(campaign_id: str) -> LazyMessage | None:
+    return db.read(explain_list_lock, current_actor(), campaign_id)
 
 
 def require_member_id(act: Actor) -> str:

@@ -25,6 +25,7 @@ from portal.works import service
 from portal.works.claim_rules import DIFFERENT_WORKS, NOT_OURS, ClaimState, MemberClaimStatus
 from portal.works.dto import OwnClaim
 from portal.works.forms import ClaimAnswerForm, SettleForm
+from portal.works.lists.signed import explain_list_lock
 from portal.works.views.base import bp, member_scope, render_page
 
 CLAIMS_PAGE_SIZE: Final = 50
@@ -160,6 +161,8 @@ def _render_claim(
     error: PortalError | None = None,
     status: int = 200,
 ) -> ResponseReturnValue:
+    if own_claim.answer != NOT_OURS and db.read(explain_list_lock, act, campaign_id):
+        form.whose.choices = [choice for choice in form.whose.choices or () if choice[0] != "none"]
     return render_page(
         "claim",
         act,

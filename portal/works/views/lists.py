@@ -24,6 +24,7 @@ from portal.web.responses import flash_and_redirect, flash_undo_and_redirect
 from portal.works import filters, service, stats, tasks
 from portal.works.formats import spreadsheet
 from portal.works.forms import SubmitListForm, UploadForm, WorkForm
+from portal.works.lists.signed import SignedListError
 from portal.works.submissions.latest import mark_reopened
 from portal.works.views import charts
 from portal.works.views.base import (
@@ -185,7 +186,7 @@ def save_work_form(
         return tuple(
             FieldError(get_error_location(problem), problem.sentence) for problem in error.problems
         ), 422
-    except Conflict as error:  # The list or the campaign has changed.
+    except (Conflict, SignedListError) as error:  # The list or the campaign has changed.
         problems: tuple[FieldError, ...] = (FieldError("", error.sentence),)
         if isinstance(error, StaleDataError):
             problems += (FieldError("", msg("To apply your change anyway, save again.")),)

@@ -10,7 +10,7 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Factor, FactorKind
 from portal.core.errors import Conflict, Forbidden, NotFound, RateLimitExceeded, ValidationError
 from portal.core.i18n.messages import msg
-from portal.core.permissions import Permission, Role
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.login.password_reset import JOB
 from portal.jobs.models import Job
@@ -23,6 +23,7 @@ from portal.signoffs.requests import scope
 from portal.signoffs.requests import service as requests
 from portal.tasks import service as tasks
 from portal.web.access import PUBLIC, get_endpoint_access
+from portal.works.lists.signed import explain_list_lock
 from tests.application.rows import insert
 from tests.application.small_app import submit
 from tests.signoffs.requests.helpers import (
@@ -301,4 +302,4 @@ def test_signed_list_stays_locked_during_an_objection_period(app, vote):
     sign(vote, get_signer_actor(app, vote, send_request(vote)))
     token = send_request(vote, "works@company.example", use_case=requests.request_works)
     amend(vote, act=add_second_staff_user(vote, vote.staff.at))
-    assert not get_signer_actor(app, vote, token).may(Permission.works_edit)
+    assert db.read(explain_list_lock, get_signer_actor(app, vote, token), vote.campaign_id)
