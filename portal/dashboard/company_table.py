@@ -34,6 +34,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.requests import overview
+from portal.signoffs.requests.obstacles import map_obstacles
 from portal.signoffs.requests.signer_fields import list_status_details
 from portal.signoffs.rounds.earlier_signers import find_earlier_answers
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
@@ -212,7 +213,7 @@ def load_default_page(
 
 
 def _order_by_answer(session: Session, act: Actor, status: CampaignStatus) -> tuple[list[str], set[str]]:
-    """Return the members' ids by answer and then by name, and those that may have a delivery problem."""
+    """Return the members' ids by answer and then by name, and those that may have a problem."""
     letter_id, round_id = status.letter.id if status.letter else "", status.round.id if status.round else ""
     omitted = _get_omitted_ids(session, status)
     rows = board_queries.query_order(
@@ -228,6 +229,7 @@ def _order_by_answer(session: Session, act: Actor, status: CampaignStatus) -> tu
             if is_suspect:
                 suspects.add(id_)
     if status.round:
+        suspects.update(map_obstacles(session, round_id))
         at = status.round.counted_at(act.at)
         answered_ids = {
             *tally.current_signoffs(session, round_id, at),

@@ -22,6 +22,7 @@ from portal.notifications import outbox
 from portal.notifications.declarations import EMAILS
 from portal.notifications.email_states import get_email_state
 from portal.signoffs import service as signoffs
+from portal.signoffs.requests.obstacles import Obstacle, map_obstacles
 from portal.signoffs.requests.overview import query_signers
 from portal.signoffs.requests.signer_fields import list_status_details
 from portal.signoffs.rounds.reminders import choose_signing_users
@@ -87,11 +88,13 @@ class LastContact:
     """The holder of the personal link, or else the signatories, managers or invitees. Undelivered first."""
     comments: int | None = None
     """The number of its comments and proposals, or None unless it is being asked for comments."""
+    obstacle: Obstacle | None = None
+    """Why its signer cannot give the answer that is outstanding."""
 
     @property
     def has_problem(self) -> bool:
-        """Whether an email was not delivered or the link is locked."""
-        return bool(self.lost) or any(signer.is_locked for signer in self.signers)
+        """Whether an email was not delivered, the link is locked or the signer cannot sign."""
+        return bool(self.lost or self.obstacle) or any(signer.is_locked for signer in self.signers)
 
 
 NO_CONTACT: Final = LastContact(None, PROGRESS_LABELS[MemberProgress.planned][0], MemberProgress.planned)
@@ -110,6 +113,7 @@ def get_last_contacts(
     history = signoffs.get_reminder_history(session, board.round.id) if board.round else {}
     rows = query_contributions(session, board.letter.id) if board.letter else ()
     contributions = {row.member_id: row for row in rows}
+    obstacles = map_obstacles(session, board.round.id) if board.round else {}
     contacts = {}
     for line in lines:
         own_signers = signers.get(line.member_id, ())
@@ -126,6 +130,7 @@ def get_last_contacts(
             reminders=reminders,
             signers=own_signers,
             comments=(contribution.number if contribution else 0) if is_consulted else None,
+            obstacle=obstacles.get(line.member_id) if line.is_missing else None,
         )
     return contacts
 

@@ -8,7 +8,6 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
-from portal.core.assurance import Assurance
 from portal.core.permissions import Role
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
@@ -23,7 +22,7 @@ from portal.signoffs.requests.recipients import (
     list_draft_readers,
     list_round_recipients,
 )
-from portal.signoffs.rounds.frame import get_assurance, list_issuer_ids
+from portal.signoffs.rounds.frame import list_issuer_ids
 
 _Reader = members.SeatView | members.Recipient
 
@@ -147,14 +146,10 @@ def queue_reminder_emails(
 def queue_receipt_emails(
     session: Session, act: Actor, *, round_: RoundView, signoff_id: str, context: Mapping[str, Any]
 ) -> None:
-    """Queue the receipt to every user of the acting member and, at Standard, to its requested signer."""
+    """Queue the receipt to every user of the acting member, and to the person who was asked to sign."""
     if act.member_id is None:
         return
-    if get_assurance(round_.frame) is Assurance.strict and not act.has_left:
-        recipients = members.list_member_recipients(session, act.member_id)
-    else:
-        recipients = list_round_recipients(session, round_.id, [act.member_id]).get(act.member_id, ())
-    for seat in recipients:
+    for seat in list_round_recipients(session, round_.id, [act.member_id]).get(act.member_id, ()):
         _queue(session, act, f"signoffs/receipt:{signoff_id}:{seat.id}", seat, round_, context)
 
 

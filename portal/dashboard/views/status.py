@@ -59,9 +59,11 @@ class _CompanyTable:
         return any(signer.email_state == "sent" for row in self.rows for signer in row.contact.signers[:1])
 
     def is_reminder(self, row: CompanyRow) -> bool:
-        return self.is_open and row.line.is_missing
+        return self.is_open and row.line.is_missing and not row.contact.obstacle
 
     def can_send_link(self, row: CompanyRow) -> bool:
+        if row.contact.obstacle:
+            return row.contact.obstacle.needs_link
         if row.has_left and (row.line.is_missing or not row.line.on_roll):
             return False
         return bool(row.contact.signers) and (row.contact.signers[0].has_link or self.is_reminder(row))

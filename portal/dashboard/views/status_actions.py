@@ -165,8 +165,8 @@ def _summarize_reminders(result: reminders.ReminderResult) -> LazyMessage:
         (
             no_recipient,
             msg_plural(
-                "%(n)s member was skipped because it has no signer or company admin.",
-                "%(n)s members were skipped because they have no signer or company admin.",
+                "%(n)s member was skipped because it has no signer who can sign.",
+                "%(n)s members were skipped because they have no signer who can sign.",
                 no_recipient,
             ),
         ),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -16,9 +16,12 @@ from portal.core.assurance import Assurance
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
+from portal.identity.models import Person
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
+from portal.members.authority_rules import is_same_person_name
 from portal.notifications.email_states import select_messages
+from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry
 from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.requests.accounts import has_two_person_rule
@@ -118,6 +121,38 @@ def select_locked_or_addressed(letter_id: str, addresses: sa.Select[str]) -> sa.
 
 def _is_current_signer(letter_id: str) -> sa.ColumnElement[bool]:
     return is_for_letter(letter_id) & IS_CURRENT & ~SignatureRequest.for_works
+
+
+def list_substitutes(
+    session: Session, letter_id: str, approvals: Sequence[SignoffView]
+) -> Iterator[tuple[SignoffView, str]]:
+    """Yield each approval given while someone else held the request, and their name. No access check."""
+    by_account = {
+        approval.member_id: approval
+        for approval in approvals
+        if not approval.recorded and "signature_request" not in approval.act["evidence"]
+    }
+    asked = {
+        row.member_id: row
+        for row in (_query_asked(session, letter_id) if by_account else ())
+        if (given := by_account.get(row.member_id)) and row.id < given.id
+        if row.revoked_at is None or row.revoked_at >= given.at
+    }
+    for member_id, row in asked.items():
+        person = by_account[member_id].act["evidence"]["person"]
+        if person["id"] != row.person_id and not is_same_person_name(row.name, person["name"]):
+            yield by_account[member_id], row.name or row.email
+
+
+@db.prepared_query
+def _query_asked(letter_id: str) -> sa.Executable:
+    row = SignatureRequest
+    return (
+        sa.select(row.id, row.member_id, row.name, row.email, row.revoked_at, Person.id.label("person_id"))
+        .outerjoin_from(row, Person, Person.email_key == row.email_key)
+        .where(is_for_letter(letter_id), ~row.for_works)
+        .order_by(row.id)
+    )
 
 
 def get_late_additions(session: Session, round_id: str) -> Mapping[str, datetime | None]:

@@ -35,6 +35,7 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.links import Purpose, has_left, is_stranded
 from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.obstacles import map_obstacles
 from portal.signoffs.requests.stage import Stage, awaits_answer, lock_stage
 from portal.signoffs.rounds.extension import get_deadline_extensions
 from portal.signoffs.rounds.queries import (
@@ -63,7 +64,7 @@ class ReminderResult:
     spent: int = 0
     """Members that have reached the reminder limit."""
     alone: int = 0
-    """Members with no requested signer, signatory or manager to email."""
+    """Members with no requested signer, signatory or manager to email, or whose signer cannot sign."""
     left: int = 0
     """Members deferred to the next batch."""
 
@@ -149,9 +150,10 @@ def get_next_reminder_time(session: Session, act: Actor, *, round_id: str) -> da
 @db.cached_query
 def _compute_next_reminder_time(session: Session, round_id: str, at: datetime) -> datetime | None:
     state = _load_schedule(session, get_round_row(session, round_id))
-    groups = (
-        _query_reminder_groups(session, round_id) if state.days and state.view.accepts_answers(at) else ()
-    )
+    if not (state.days and state.view.accepts_answers(at)):
+        return None
+    # An empty tuple would select nothing.
+    groups = _query_reminder_groups(session, round_id, tuple(map_obstacles(session, round_id)) or ("",))
     last_notified = {
         max(state.notified_at, group.last or state.notified_at)
         for group in _filter_unanswered(session, round_id, at, groups)
@@ -169,7 +171,7 @@ def _query_answers(round_id: str) -> sa.Executable:
 
 
 @db.prepared_query
-def _query_reminder_groups(round_id: str) -> sa.Executable:
+def _query_reminder_groups(round_id: str, skipped_ids: tuple[str, ...]) -> sa.Executable:
     """Select each combination of answer, number of reminders and time of the last one."""
     is_own = Reminder.round_id == round_id, Reminder.member_id == RollEntry.member_id
     answers = vote_groups.select_roll_answers(
@@ -177,7 +179,7 @@ def _query_reminder_groups(round_id: str) -> sa.Executable:
         sa.select(sa.func.count()).where(*is_own).scalar_subquery().label("reminders"),
         sa.select(sa.func.max(Reminder.at)).where(*is_own).scalar_subquery().label("last"),
     )
-    return answers.distinct()
+    return answers.where(RollEntry.member_id.not_in(skipped_ids)).distinct()
 
 
 def _filter_unanswered(session: Session, round_id: str, at: datetime, rows: Sequence[Any]) -> list[Any]:
@@ -292,10 +294,12 @@ def _find_recipients(
 ) -> dict[str, list[members.SeatView] | None]:
     """Return each member's signatories, or else its managers. Those with neither, or that left, are omitted.
 
-    The value is None for a member with a signature request: only its signer is reminded, with a link.
+    The value is None for a member with a signature request: only its signer is reminded, with a link,
+    unless they cannot sign.
     """
     requested = set(member_ids) & set(requests.list_requests(session, act, round_id=round_id))
-    recipients: dict[str, list[members.SeatView] | None] = dict.fromkeys(requested - list_former_ids(session))
+    able = requested.difference(list_former_ids(session), map_obstacles(session, round_id))
+    recipients: dict[str, list[members.SeatView] | None] = dict.fromkeys(able)
     for member_id, seats in members.get_active_seats_by_member(session, set(member_ids) - requested).items():
         if people := choose_signing_users(seats):
             recipients[member_id] = people
@@ -413,7 +417,11 @@ def send_link(session: Session, act: Actor, *, letter_id: str, member_id: str) -
     if not result.sent:
         if row is None:
             raise Conflict(_explain_missing_link(result))
-        is_request = result.spent or (stage.round is None and stage.takes_comments)
+        is_unanswered = result.alone or result.spent
+        obstacle = map_obstacles(session, stage.round_id or "").get(member_id) if is_unanswered else None
+        if obstacle and not obstacle.needs_link:
+            raise Conflict(msg("%(first)s %(second)s", first=obstacle.reason, second=obstacle.remedy))
+        is_request = is_unanswered or (stage.round is None and stage.takes_comments)
         accounts.invite_if_stranded(session, act, row, stage)
         if is_stranded(session, row, stage):
             raise Conflict(

@@ -34,6 +34,7 @@ from portal.signoffs.models import Decision, RollEntry, Round, Signoff
 from portal.signoffs.offline.queries import PendingWithdrawal, list_pending_withdrawals
 from portal.signoffs.preconditions import MAX_REASON, SubmissionRef, get_removal_error
 from portal.signoffs.quorum.evaluation import VoteChoice
+from portal.signoffs.requests.overview import list_substitutes
 from portal.signoffs.requests.service import list_revoked_signers, revoke_signer_requests
 from portal.signoffs.rounds.closing import close_if_past_deadline
 from portal.signoffs.rounds.queries import build_round_view
@@ -170,6 +171,8 @@ class ApprovalReview:
     removable: tuple[SignoffView, ...] = ()
     signer_changes: tuple[SignerChange, ...] = ()
     pending_withdrawals: tuple[PendingWithdrawal, ...] = ()
+    substitutes: tuple[tuple[SignoffView, str], ...] = ()
+    """The approvals from another account, each with the name of the person who was asked."""
 
 
 def review_approvals(session: Session, act: Actor, *, view: RoundView) -> ApprovalReview:
@@ -183,7 +186,8 @@ def review_approvals(session: Session, act: Actor, *, view: RoundView) -> Approv
         signoff for signoff in tally.get_latest_answers(session, view.id).values() if signoff.approves
     )
     changes = tuple(_list_signer_changes(session, view, approvals))
-    return ApprovalReview(voided, approvals, changes, list_pending_withdrawals(session, view.id))
+    substitutes = tuple(list_substitutes(session, view.letter_id, approvals))
+    return ApprovalReview(voided, approvals, changes, list_pending_withdrawals(session, view.id), substitutes)
 
 
 def list_voided_approvals(session: Session, round_id: str) -> tuple[VoidedApproval, ...]:
