@@ -149,6 +149,14 @@ def delete_signers(session: Session, letter_id: str) -> None:
     session.execute(sa.delete(PlannedSigner).where(PlannedSigner.letter_id == letter_id))
 
 
+def list_emptied_signers(session: Session, letter_id: str) -> list[Signer]:
+    """Return the stored rows that have lost their signer, with any typed address. No access check."""
+    query = sa.select(PlannedSigner).where(PlannedSigner.letter_id == letter_id)
+    rows = session.scalars(query.order_by(PlannedSigner.number)).all()
+    pairs = zip(rows, resolve_rows(session, letter_id, rows), strict=False)
+    return [replace(signer, email=row.email) for row, signer in pairs if not signer.email]
+
+
 def list_planned_signers(session: Session, letter_id: str) -> tuple[Signer, ...]:
     """Return the people that the letter's stored list now stands for. No access check."""
     query = sa.select(PlannedSigner).where(PlannedSigner.letter_id == letter_id)

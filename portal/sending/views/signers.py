@@ -20,7 +20,7 @@ from portal.letters import supplements
 from portal.lib.tables.schema import TableField
 from portal.members.people.appointments import map_former_signers
 from portal.sending import service
-from portal.sending.drafts import list_late_signers, list_typed_signers
+from portal.sending.drafts import list_emptied_signers, list_late_signers, list_typed_signers
 from portal.sending.matching import inspect_signers
 from portal.sending.signer_table import CheckedRow, SignerTable
 from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, ParsedSigners, Signer
@@ -81,6 +81,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
         problems=problems,
         offered=offered,
         outdated=outdated,
+        emptied=db.fetch(list_emptied_signers, letter.id) if request.method == "GET" else (),
         rows=rows,
         detail_columns=_list_detail_columns(rows),
         guess_language=service.guess_language,
