@@ -26,8 +26,8 @@ def test_receipt_email_without_link_refers_signer_to_request_email(scenario):
     assert "/signoffs/" not in receipt
 
 
-def test_unenrolled_signer_gets_no_receipt_email_at_strict(scenario):
+def test_unenrolled_signer_gets_the_receipt_email_at_strict(scenario):
     open_vote(scenario, "strict")
     send_request(scenario)
     scenario.sign(0)
-    assert render_for_signer("signoffs/receipt") == []
+    assert len(render_for_signer("signoffs/receipt")) == 1
