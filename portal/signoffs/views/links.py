@@ -16,7 +16,7 @@ from flask_login import current_user
 
 from portal import db
 from portal.core.errors import FieldError, NotFound, PortalError
-from portal.core.i18n.messages import LANGUAGES, msg
+from portal.core.i18n.messages import LANGUAGES
 from portal.core.permissions import Permission
 from portal.identity.views.security import hide_url_from_referrer, resolve_link_token
 from portal.members.views.logo import send_logo
@@ -51,7 +51,6 @@ from portal.web.csrf import needs_emailed_code
 from portal.web.form_errors import to_form_errors
 from portal.web.installation import current_settings
 from portal.web.parameters import validate_local_path
-from portal.web.responses import flash_problem
 from portal.works.formats.spreadsheet import MAX_BYTES
 from portal.works.forms import WorksFileForm
 
@@ -148,9 +147,6 @@ def _continue_signed_in(link_view: LinkView, form: LinkForm) -> ResponseReturnVa
     act, round_id = current_actor(), link_view.round.id
     if form.task.data == LinkTask.comment:
         return comment(round_id)
-    if form.task.data == LinkTask.works and not act.may(Permission.works_upload):
-        flash_problem(msg("Your company has signed, so only its signer can change the works list."))
-        return _redirect_to_task(link_view, LinkTask.view)
     if form.task.data == LinkTask.works and form.file.data and form.validate():
         upload = WorksFileForm()
         return keep_answer(round_id, form) or respond_to_upload(
