@@ -198,6 +198,8 @@ class SeatView:
     print_position: int | None = None
     has_left: bool = False
     """Whether the company has left the association. No role but Signer is then in effect."""
+    is_replaced: bool = False
+    """Whether staff replaced this signer, who can answer only in the cases whose requests they hold."""
 
     @property
     def unverified(self) -> bool:

@@ -226,6 +226,10 @@ class Seat(Base):
     print_position: Mapped[int | None] = mapped_column(
         sa.Integer, comment="an officer's position in letters; null: after the others"
     )
+    is_replaced: Mapped[bool] = mapped_column(server_default=sa.false(), default=False)
+    """Whether staff replaced this signer, who keeps the role only for the cases whose requests they hold."""
+    awaits_removal: Mapped[bool] = mapped_column(server_default=sa.false(), default=False)
+    """Whether a replaced signer's seat ends with their last request, instead of only losing the role."""
 
     __table_args__ = (
         # NULL never equals NULL, so members' seats and the association's need separate indexes.
@@ -415,6 +419,8 @@ class Invitation(Base):
         default=0,
         comment="wrong guesses in a row at an emailed code",
     )
+    is_replaced: Mapped[bool] = mapped_column(server_default=sa.false(), default=False)
+    """Whether it is for a replaced signer. It then lasts only as long as its request, and marks the seat."""
 
     __table_args__ = (sa.Index("ix_invitation_state", "state"),)
 

@@ -54,6 +54,7 @@ JOB_LABELS: dict[str, LazyMessage] = {
     "works.index": msg("Indexing works for search"),
     "signoffs.report_member_rename": msg("Asking a member to confirm its corrected name"),
     "signoffs.settle_ended_access": msg("Passing a former contact’s letters on"),
+    "signoffs.settle_replaced_signer": msg("Ending a former signer’s role and invitations"),
     "signoffs.report_person_rename": msg("Asking staff to verify a signer’s new name"),
     "signoffs.report_list_change": msg("Asking members to confirm a changed works list"),
     "works.tell_of_claims": msg("Notifying members that other members have also claimed their works"),

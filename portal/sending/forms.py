@@ -28,13 +28,14 @@ from portal.core.permissions import Permission
 from portal.drafting.forms.letters import NewLetterForm
 from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.working_copy import MAX_NOTE
+from portal.members.forms.replacement import ReplacementForm
 from portal.sending.addressees import build_addressee, detect_addressee, suggest_addressee
 from portal.sending.terms import LinkChoice, Terms
 from portal.signoffs.forms.future_letters import FutureLettersForm
 from portal.signoffs.forms.opening import RoundTermsForm
 from portal.signoffs.quorum.rules import RULE_PRESETS
 from portal.signoffs.sign_on.links import MAX_ELIGIBILITY
-from portal.web.forms import Form, StepUpForm
+from portal.web.forms import Form
 
 CUSTOM_THRESHOLD: Final = "custom"
 NO_THRESHOLD: Final = "no minimum"
@@ -116,8 +117,8 @@ class SignOnLinkForm(Form):
     is_public = BooleanField(_l("Offer the link on the letter’s public page"))
 
 
-class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
-    """The terms on which a letter is sent. Step-up is needed only to invite people to create accounts."""
+class ReviewForm(RoundTermsForm, LetterOptionsForm, ReplacementForm):
+    """The terms on which a letter is sent. Step-up is needed only to create or change accounts."""
 
     permission = Permission.invitation_send
     circulated_message = ""

@@ -20,6 +20,7 @@ from portal.identity.people.email_addresses import address_key
 from portal.members.contact_language import guess_contact_language
 from portal.members.invitations.service import check_not_already_invited, create_invitation
 from portal.members.invitations.signers import Invitee
+from portal.members.people.replacement import AccountChoice
 from portal.sending.drafts import (
     copy_letter,
     create_campaign,
@@ -84,6 +85,7 @@ class _RequestOptions:
     about: str
     copy_colleagues: bool | None
     appoint: Collection[str] | None
+    account_choice: AccountChoice | None
 
 
 @dataclass(frozen=True)
@@ -120,6 +122,7 @@ def send_for_signature(
     pause_at_deadline: bool = False,
     copy_colleagues: bool | None = None,
     appoint: Collection[str] | None = None,
+    account_choice: AccountChoice | None = None,
 ) -> signoffs.RoundView:
     """Publish the working copy, open a vote on it and ask each signer to sign, in one transaction.
 
@@ -144,7 +147,7 @@ def send_for_signature(
         return sent_round
     _require_current(review, seen)
     member_ids = get_or_create_members(session, act, review.matches)
-    options = _RequestOptions(message, about, copy_colleagues, appoint)
+    options = _RequestOptions(message, about, copy_colleagues, appoint, account_choice)
     if review.letter.supplements and review.open_round:
         return _join_round(session, act, review, review.open_round, member_ids, options=options)
     campaigns.invite_members(
@@ -250,6 +253,7 @@ def circulate_letter(
     issuers: Collection[str] | None = None,
     copy_colleagues: bool | None = None,
     appoint: Collection[str] | None = None,
+    account_choice: AccountChoice | None = None,
 ) -> None:
     """Publish the working copy and ask the signers' companies for comments by *deadline*. No vote is opened.
 
@@ -288,6 +292,7 @@ def circulate_letter(
             due=deadline,
             copy_colleagues=copy_colleagues,
             appoint=appoint,
+            account_choice=account_choice,
         )
         delete_signers(session, letter_id)
     _invite_newcomers(session, act, newcomers, member_ids, languages)
@@ -356,6 +361,7 @@ def add_signer(
     about: str = "",
     copy_colleagues: bool | None = None,
     future_letters: bool | None = None,
+    account_choice: AccountChoice | None = None,
 ) -> signoffs.RollLine:
     """Add a company to an open vote and ask its signer to sign. An unknown company becomes a member.
 
@@ -369,7 +375,7 @@ def add_signer(
     member_ids = get_or_create_members(session, act, [match])
     line = signoffs.add_to_roll(session, act, round_id=view.id, member_id=member_ids[match.key], notify=False)
     appoint = requests.choose_appointed(line.member_id, future_letters=future_letters)
-    options = _RequestOptions(message="", about=about, copy_colleagues=copy_colleagues, appoint=appoint)
+    options = _RequestOptions("", about, copy_colleagues, appoint, account_choice)
     _request_signatures(session, act, view, [match], member_ids, options=options)
     return line
 
@@ -416,6 +422,7 @@ def _request_signatures(
         about=options.about,
         copy_colleagues=options.copy_colleagues,
         appoint=options.appoint,
+        account_choice=options.account_choice,
     )
 
 

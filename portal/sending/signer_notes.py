@@ -7,8 +7,10 @@ from dataclasses import dataclass
 from sqlalchemy.orm import Session
 
 from portal.identity.people.email_addresses import address_key
+from portal.members.dto import SeatView
 from portal.members.people.appointments import map_former_signers
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
+from portal.members.people.replacement import find_signer_seat
 from portal.members.people.signers import get_company_signers
 from portal.sending.matching import Match
 from portal.sending.review import Review
@@ -24,6 +26,7 @@ class _TypedSigner:
     match: Match
     usual: CompanyPerson | None
     is_former: bool
+    usual_seat: SeatView | None
 
 
 def list_typed_exceptions(session: Session, review: Review) -> list[_TypedSigner]:
@@ -37,7 +40,8 @@ def list_typed_exceptions(session: Session, review: Review) -> list[_TypedSigner
         if key not in {
             address_key(one.email) for one in (usual.get(member_id), in_case.get(member_id)) if one
         }:
-            exceptions.append(_TypedSigner(match, usual.get(member_id), (member_id, key) in former))
+            seat = find_signer_seat(session, member_id, usual.get(member_id))
+            exceptions.append(_TypedSigner(match, usual.get(member_id), (member_id, key) in former, seat))
     return exceptions
 
 

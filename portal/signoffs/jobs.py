@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 
@@ -14,10 +15,12 @@ from portal.identity.people.service import PERSON_RENAMED_JOB
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
 from portal.members import service as members
 from portal.members.people.access import ACCESS_ENDED_JOB
+from portal.members.people.replacement import SIGNER_REPLACED_JOB
 from portal.members.registry.service import MEMBER_RENAMED_JOB
 from portal.members.seats.authority import request_name_verification
 from portal.signoffs.answers.company_names import request_name_confirmation
 from portal.signoffs.requests import dispatch, endings
+from portal.signoffs.requests.former_signers import settle_replaced
 from portal.signoffs.rounds import closing, deadline_warning, progress, reminders
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.queries import list_unissued_rounds
@@ -29,6 +32,7 @@ def register_jobs(jobs: JobRegistry) -> None:
     jobs.add_handler(Lane.fast, works.LIST_SUBMITTED_JOB, confirmation.handle_list_submitted)
     jobs.add_handler(Lane.fast, MEMBER_RENAMED_JOB, _handle_member_renamed)
     jobs.add_handler(Lane.fast, ACCESS_ENDED_JOB, _handle_access_ended)
+    jobs.add_handler(Lane.fast, SIGNER_REPLACED_JOB, _handle_signer_replaced)
     jobs.add_handler(Lane.fast, PERSON_RENAMED_JOB, _handle_person_renamed)
     jobs.add_periodic(
         Lane.fast,
@@ -75,6 +79,10 @@ def register_jobs(jobs: JobRegistry) -> None:
 def _handle_member_renamed(act: Actor, payload: Mapping[str, Any]) -> None:
     for view in db.fetch(list_unissued_rounds, payload["member_id"]):
         db.run(request_name_confirmation, act, round_id=view.id, member_id=payload["member_id"])
+
+
+def _handle_signer_replaced(act: Actor, payload: Mapping[str, Any]) -> None:
+    db.run(settle_replaced, replace(act, person_id=payload["by"]), payload["member_id"])
 
 
 def _handle_access_ended(act: Actor, payload: Mapping[str, Any]) -> None:

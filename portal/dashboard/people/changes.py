@@ -20,10 +20,13 @@ from portal.identity.people.email_addresses import address_key
 from portal.members.invitations.contacts import has_contact_invitation, invite_corrected_contact
 from portal.members.member_merge import list_company_ids
 from portal.members.people import service as people
-from portal.members.people.access import remove_account
+from portal.members.people.access import needs_step_up, remove_account
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
+from portal.members.people.replacement import AccountChoice, retire_signer
+from portal.members.people.signers import find_company_signer
 from portal.signoffs.requests import holders, overview, succession
 from portal.signoffs.requests.endings import settle_ending
+from portal.signoffs.requests.former_signers import settle_replaced
 
 
 @dataclass(frozen=True)
@@ -35,6 +38,7 @@ class Passing:
     successor: CompanyPerson | None = None
     removes_account: bool = False
     """Whether staff also chose to end the former address's seat at the company."""
+    account_choice: AccountChoice | None = None
 
 
 def correct_person(
@@ -46,8 +50,11 @@ def correct_person(
     """
     entry, person = _lock_entry(session, act, member_id, entry_id), people.clean_person(person)
     old, is_new_address = entry.person, address_key(person.email) != entry.key
-    if is_new_address and old.name and person.name != old.name and person.title == old.title:
-        person = replace(person, title="")  # It is someone else, and the form showed the leaver's title.
+    is_someone_else = is_new_address and person.name != old.name
+    if is_someone_else and old.name and person.title == old.title:
+        person = replace(person, title="")  # The form showed the leaver's title.
+    if not is_someone_else:
+        passing = replace(passing, account_choice=None)
     was_invited = entry.is_contact and has_contact_invitation(session, member_id)
     people.correct_person(
         session, act, member_id=member_id, email=old.email, person=person, about=passing.about
@@ -76,10 +83,24 @@ def remove_person(session: Session, act: Actor, *, member_id: str, entry_id: str
 def list_open_cases(
     session: Session, act: Actor, *, member_id: str, email: str
 ) -> dict[str, overview.SignerView]:
-    """Return the company's cases with an open letter whose signer is not *email*, by campaign id."""
+    """Return the company's cases with an open letter whose signer is not *email*, by campaign id.
+
+    If the company's signer has or was offered an account, their closed cases are included, because they
+    would keep the account for those.
+    """
+    return _list_cases(session, act, member_id, email, find_company_signer(session, member_id))
+
+
+def _list_cases(
+    session: Session, act: Actor, member_id: str, email: str, former: CompanyPerson | None
+) -> dict[str, overview.SignerView]:
+    key = address_key(former.email) if former and needs_step_up(session, member_id, former.email) else None
+    stages = [stage for stage in holders.list_asked_stages(session, member_id) if stage.is_open(act.at)]
+    held = holders.list_held_cases(session, member_id, act.at)
+    stages += [one.stage for one in held if one.signs and address_key(one.person.email) == key]
     cases: dict[str, overview.SignerView] = {}
-    for stage in holders.list_asked_stages(session, member_id):
-        if stage.is_open(act.at) and stage.campaign_id not in cases:
+    for stage in stages:
+        if stage.campaign_id not in cases:
             cases[stage.campaign_id] = overview.get_signer(
                 session, act, round_id=None, letter_id=stage.letter_id, member_id=stage.entry_id or member_id
             )
@@ -99,12 +120,13 @@ def choose_signer(
     passing: Passing,
     keep_copied: bool | None = None,
 ) -> None:
-    """Make *person* the signer, also of the chosen open letters. A colleague who had them stays copied."""
+    """Make *person* the signer, also of the chosen letters. A colleague who had them stays copied."""
     _lock_cases(session, act, member_id)
-    person = people.clean_person(person)
+    person, former = people.clean_person(person), find_company_signer(session, member_id)
     people.choose_signer(session, act, member_id=member_id, person=person, keep_copied=keep_copied)
+    retire_signer(session, act, member_id, former, passing.account_choice)
     copied = {address_key(one.email) for one in list_colleagues(session, [member_id]).get(member_id, ())}
-    for campaign_id, view in list_open_cases(session, act, member_id=member_id, email=person.email).items():
+    for campaign_id, view in _list_cases(session, act, member_id, person.email, former).items():
         if campaign_id in passing.campaign_ids:
             succession.replace_signers(
                 session,
@@ -118,6 +140,7 @@ def choose_signer(
                 future_letters=False,
             )
     holders.correct_details(session, member_id, replace(person, title=""), person)
+    settle_replaced(session, act, member_id)
 
 
 def _lock_cases(session: Session, act: Actor, member_id: str) -> None:
@@ -135,6 +158,8 @@ def _lock_entry(session: Session, act: Actor, member_id: str, entry_id: str) -> 
 
 
 def _settle(session: Session, act: Actor, member_id: str, entry: PersonEntry, passing: Passing) -> None:
+    if entry.is_signer:
+        retire_signer(session, act, member_id, entry.person, passing.account_choice)
     if passing.removes_account:
         remove_account(session, act, member_id, entry.person.email, about=passing.about)
     settle_ending(
@@ -146,3 +171,4 @@ def _settle(session: Session, act: Actor, member_id: str, entry: PersonEntry, pa
         campaign_ids=passing.campaign_ids,
         about=passing.about,
     )
+    settle_replaced(session, act, member_id)

@@ -18,15 +18,17 @@ from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.errors import NotFound, PortalError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
-from portal.core.permissions import Permission
+from portal.core.permissions import Permission, Role
 from portal.dashboard.people import changes
 from portal.dashboard.people.listing import PersonEntry, list_people
 from portal.dashboard.views.base import bp
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
+from portal.members.forms.replacement import ReplacementForm
 from portal.members.invitations.revocation import can_join_without_account
 from portal.members.people.access import needs_step_up
 from portal.members.people.colleagues import CompanyPerson
+from portal.members.people.replacement import find_signer_seat
 from portal.members.people.service import add_colleague
 from portal.members.people.signers import find_company_signer
 from portal.signoffs.requests.accounts import has_two_person_rule
@@ -35,7 +37,6 @@ from portal.signoffs.requests.stage import Stage
 from portal.signoffs.views.signers import describe_case
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.forms import StepUpForm
 from portal.web.layout import LANGUAGE_NAMES
 from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_message, flash_problem
@@ -44,7 +45,7 @@ _TYPED: Final = "typed"
 _NOBODY: Final = "nobody"
 
 
-class _PersonForm(StepUpForm):
+class _PersonForm(ReplacementForm):
     """A person, and the letters to pass on. Only giving or ending a role needs the step-up."""
 
     permission = Permission.invitation_send
@@ -69,6 +70,7 @@ class _PersonForm(StepUpForm):
     is_strict = False
     changes_roles = False
     """Whether saving may invite someone to a role, or end one."""
+    signer_seat: members.SeatView | None = None
 
     @property
     def person(self) -> CompanyPerson:
@@ -85,11 +87,19 @@ class _PersonForm(StepUpForm):
         is_open = any(stage.is_open(act.at) for stage in stages)
         self.changes_roles = self.is_strict or (is_open and db.fetch(has_two_person_rule))
 
+    def offer_account(self, member_id: str, entry: PersonEntry | None) -> None:
+        """Find the account that saving would change, if *entry* is the company's signer."""
+        if entry and entry.is_signer:
+            self.signer_seat = db.fetch(find_signer_seat, member_id, entry.person)
+            self.changes_roles |= self.signer_seat is not None
+
     def get_actor(self) -> Actor:
         return self.verify_step_up() if self.changes_roles else current_actor()
 
     def get_passing(self, successor: CompanyPerson | None = None) -> changes.Passing:
-        return changes.Passing(self.cases.data or (), self.about, successor, self.remove_account.data)
+        return changes.Passing(
+            self.cases.data or (), self.about, successor, self.remove_account.data, self.get_account_choice()
+        )
 
 
 @route(bp, "/members/<member_id>/people/new", Permission.member_edit, methods=["GET", "POST"])
@@ -116,6 +126,7 @@ def correct_person(member_id: str) -> ResponseReturnValue:
     form, others = _PersonForm(data=asdict(entry.person)).bind_to(entry.id), _get_others(people, entry)
     form.successor.choices = [(_TYPED, _l("This person, at the new address")), *_list_choices(others)]
     form.offer_cases([held.stage for held in entry.cases])
+    form.offer_account(member_id, entry)
     form.changes_roles |= db.fetch(needs_step_up, member_id, entry.person.email)
     form.changes_roles |= entry.is_contact and not db.fetch(can_join_without_account)
     if form.changes_roles and "from_status" in request.form:  # That form has no fields for the step-up.
@@ -161,7 +172,10 @@ def remove_person(member_id: str) -> ResponseReturnValue:
     if (form.email.data or "").strip() and not (entry.is_signer and form.successor.raw_data):
         form.successor.data = _TYPED
     form.offer_cases([held.stage for held in entry.cases])
+    form.offer_account(member_id, entry)
     form.changes_roles |= db.fetch(needs_step_up, member_id, entry.person.email)
+    if form.signer_seat and not form.is_submitted():
+        form.remove_account.data = Role.manager not in form.signer_seat.granted
     if form.validate_on_submit():
         successor = form.person if form.successor.data == _TYPED else others.get(form.successor.data)
         with form.catch_errors(PortalError, excluding=NotFound):
@@ -188,6 +202,8 @@ def choose_signer(member_id: str) -> ResponseReturnValue:
         form.email.data = entry.person.email
     cases = db.read(changes.list_open_cases, act, member_id=member_id, email=entry.key if entry else "")
     form.offer_cases([view.stage for view in cases.values()])
+    former = next((other for other in people if other.is_signer and other is not entry), None)
+    form.offer_account(member_id, former)
     if form.validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound):
             db.run(
@@ -200,8 +216,7 @@ def choose_signer(member_id: str) -> ResponseReturnValue:
             )
             message = msg("%(name)s is now the signer.", name=form.person.name or form.person.email)
             return _return_to_company(message, member_id)
-    former = next((other.person for other in people if other.is_signer and other is not entry), None)
-    return _render("signer", member_id, form, entry, former=former)
+    return _render("signer", member_id, form, entry, former=former and former.person)
 
 
 def _find_entry(member_id: str, people: Sequence[PersonEntry]) -> PersonEntry:

@@ -22,6 +22,7 @@ from wtforms.widgets import CheckboxInput, ListWidget
 
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Permission, Role
 from portal.members import service as members
+from portal.members.forms.replacement import ReplacementForm
 from portal.web.context import current_language
 from portal.web.forms import Form, StepUpForm
 from portal.web.imports import TABLE_FILE_TYPES
@@ -124,7 +125,7 @@ class MemberImportForm(Form):
             raise ValidationError(_l("Either paste a list or choose a file."))
 
 
-class ConfirmMemberImportForm(StepUpForm):
+class ConfirmMemberImportForm(ReplacementForm):
     """Confirmation of an import. It resubmits the whole file, because the server stores nothing."""
 
     permission = Permission.invitation_send

@@ -170,6 +170,7 @@ def grant_invited_seat(session: Session, act: Actor, row: Invitation) -> SeatVie
         verified_name=row.name or None,
         # After a referral, or a handover that states no basis, the authority must be claimed separately.
         claim=bool(row.authority) or (row.by_staff and row.instead_of is None),
+        is_replaced=row.is_replaced,
     )
     if row.instead_of is not None and row.instead_of != seat.id:
         end_handed_over_seat(session, act, row.instead_of)

@@ -18,6 +18,7 @@ from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members.invitations.revocation import can_join_without_account
 from portal.members.models import INVITATION_MESSAGE_KEY, Invitation, InvitationState, Member, Seat
+from portal.members.people.appointments import has_appointee, map_former_signers
 from portal.notifications import outbox
 
 
@@ -58,6 +59,8 @@ class JoinStatus:
     main: _Progress
     other_invitations: tuple[_Progress, ...]
     proposed_names: Mapping[str, str]
+    is_replaced: bool = False
+    """Whether an invitation would give the Signer role back to a contact whom staff replaced."""
 
     @property
     def is_about_contact(self) -> bool:
@@ -75,13 +78,13 @@ class JoinStatus:
     @property
     def needs_invitation(self) -> bool:
         """Whether "Invite all" includes the member."""
-        return bool(self.contact_email) and self.main.state in {JoinState.not_invited, JoinState.expired}
+        return self.can_be_invited and self.main.state in {JoinState.not_invited, JoinState.expired}
 
     @property
     def can_be_invited(self) -> bool:
         """Whether the member has a contact who has yet to join."""
         return bool(self.contact_email) and not (
-            self.is_about_contact and self.main.state is JoinState.joined
+            self.is_replaced or (self.is_about_contact and self.main.state is JoinState.joined)
         )
 
 
@@ -91,7 +94,7 @@ def get_join_statuses(session: Session, act: Actor) -> dict[str, JoinStatus]:
     people = _load_progress(session, act.at)
     is_standard = can_join_without_account(session)
     query = sa.select(Member.id, Member.contact_email, Member.joined_at, Member.proposed_names)
-    statuses = {}
+    statuses, former = {}, {} if is_standard else map_former_signers(session)
     for member_id, email, joined_at, names in session.execute(query.where(Member.left_at.is_(None))):
         if joined_at and is_standard:
             # The invitation of a contact who joined with a code stays open, but awaits nothing.
@@ -101,7 +104,8 @@ def get_join_statuses(session: Session, act: Actor) -> dict[str, JoinStatus]:
             people[member_id] = _keep_first_per_address(people[member_id])
         main = _choose_main(people[member_id], email)
         others = tuple(person for person in people[member_id] if person.is_pending and person is not main)
-        statuses[member_id] = JoinStatus(email, main, others, names or {})
+        is_replaced = (member_id, address_key(email)) in former and has_appointee(session, member_id)
+        statuses[member_id] = JoinStatus(email, main, others, names or {}, is_replaced)
     return statuses
 
 

@@ -28,6 +28,7 @@ from portal.members.invitations.service import (
     select_open_invitations,
 )
 from portal.members.models import Invitation, InvitationState, Member, Seat
+from portal.members.people.appointments import is_former_signer
 from portal.members.seats.service import check_roles, end_locked_seat, list_person_seats
 
 _DEFAULT_BASIS: Final = msg("Named as the company’s signer")
@@ -149,13 +150,22 @@ def _invite(session: Session, act: Actor, invitee: Invitee, role: Role, keep: Co
         by_staff=act.is_staff,
     )
     row.remind = False  # The round's reminders cover it.
+    row.is_replaced = is_former_signer(session, invitee.member_id, invitee.email)
     return row.id
 
 
 def end_requested_seat(session: Session, act: Actor, seat: SeatView, email_key: str) -> None:
-    """End a seat if all that it holds came from a signature request to *email_key*.
+    """End a seat if it `is_requested_seat`. The caller must check permissions."""
+    if is_requested_seat(session, seat, email_key):
+        row = db.lock_row(session, Seat, seat.id)
+        if row.ended_at is None:
+            end_locked_seat(session, act, row)
 
-    A user with another role or with documented authority stays. The caller must check permissions.
+
+def is_requested_seat(session: Session, seat: SeatView, email_key: str) -> bool:
+    """Return True if all that a seat holds came from a signature request to *email_key*.
+
+    That is not so for a user with another role or with documented authority.
     """
     invited = sa.exists().where(
         Invitation.member_id == seat.member_id,
@@ -165,10 +175,7 @@ def end_requested_seat(session: Session, act: Actor, seat: SeatView, email_key: 
         ~Invitation.remind,  # See `_invite`.
     )
     is_documented = seat.standing is not None and not seat.standing.vouched
-    if seat.granted == {Role.signatory} and not is_documented and session.scalar(sa.select(invited)):
-        row = db.lock_row(session, Seat, seat.id)
-        if row.ended_at is None:
-            end_locked_seat(session, act, row)
+    return seat.granted == {Role.signatory} and not is_documented and bool(session.scalar(sa.select(invited)))
 
 
 def list_removed_users(session: Session, emails: Mapping[str, str]) -> list[str]:

@@ -1,6 +1,6 @@
 """Store who was appointed to sign for a company, and who must not become its signer by default.
 
-The registry calls this module, which therefore imports only models. The caller checks permissions.
+The registry calls this module, which therefore must not import it. The caller checks permissions.
 """
 
 from __future__ import annotations
@@ -10,8 +10,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.ids import new_id
+from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
-from portal.members.models import Appointee, FormerSigner, Member
+from portal.members.models import Appointee, FormerSigner, Invitation, Member, Seat
 from portal.members.people.colleagues import CompanyPerson
 
 
@@ -22,6 +23,11 @@ def store_signer(session: Session, member: Member, person: CompanyPerson) -> Non
     session.execute(sa.delete(Appointee).filter_by(member_id=member.id))
     if key != address_key(member.contact_email) or person.name not in {"", member.contact_name}:
         session.execute(sa.insert(Appointee).values(member_id=member.id, email_key=key, **vars(person)))
+    # A replaced signer who is chosen again keeps whatever they still have.
+    account = identity.find_person(session, person.email)
+    seats = sa.update(Seat).filter_by(person_id=account and account.id)
+    for marked in (sa.update(Invitation).filter_by(email_key=key), seats):
+        session.execute(marked.filter_by(member_id=member.id, is_replaced=True).values(is_replaced=False))
 
 
 def has_appointee(session: Session, member_id: str) -> bool:

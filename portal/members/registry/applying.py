@@ -14,6 +14,7 @@ from portal.lib.tables.choices import ImportChoices
 from portal.members.dto import MemberView
 from portal.members.people import service as people
 from portal.members.people.access import end_access, remove_account
+from portal.members.people.replacement import AccountChoice, retire_signer
 from portal.members.people.signers import appoint_signer, is_company_signer
 from portal.members.registry import service as registry
 from portal.members.registry.export import get_member_cells
@@ -22,6 +23,8 @@ from portal.members.registry.review import (
     Decisions,
     ImportReview,
     list_accounts,
+    list_replaced_signers,
+    map_signer_seats,
     read_registry_state,
     review_import,
 )
@@ -46,7 +49,14 @@ def apply_review(
     return store_review(session, act, review=review, shown=shown)
 
 
-def store_review(session: Session, act: Actor, *, review: ImportReview, shown: str) -> int:
+def store_review(
+    session: Session,
+    act: Actor,
+    *,
+    review: ImportReview,
+    shown: str,
+    account_choice: AccountChoice | None = None,
+) -> int:
     """Apply a review, and return how many members were added, updated or marked as having left.
 
     The review can come from an earlier transaction. Raises `StaleDataError` if the registry has changed
@@ -56,10 +66,12 @@ def store_review(session: Session, act: Actor, *, review: ImportReview, shown: s
     """
     require_permission(act, Permission.member_import)
     accounts, about = list_accounts(session, review.companies), step_up_binding(shown)
+    seats = map_signer_seats(session, review.companies) if account_choice else {}
     if (
         review.digest != shown
         or review.registry_state != read_registry_state(session, act)
         or (accounts and review.decisions.removes_accounts is None)
+        or (account_choice and any(seat.id not in account_choice.offered_ids for seat in seats.values()))
     ):
         raise StaleDataError(msg("The member list has changed since the preview. Preview the import again."))
     new, changed = review.list_companies("new"), review.list_companies("changed")
@@ -80,8 +92,11 @@ def store_review(session: Session, act: Actor, *, review: ImportReview, shown: s
     people.add_companies(
         session, act, [(_with_signer(one.new, one.people), one.people.copied) for one in new]
     )
+    for member_id, former in list_replaced_signers(changed):
+        retire_signer(session, act, member_id, former.stored, account_choice)
     for member_id, email in accounts if review.decisions.removes_accounts else ():
-        remove_account(session, act, member_id, email, about=about)
+        if (member_id, email) not in seats:
+            remove_account(session, act, member_id, email, about=about)
     if left_ids := [member.id for member in review.leaving]:
         set_has_left(session, act, member_ids=left_ids, has_left=True)
     return len(new) + len(changed_ids.union(left_ids))

@@ -5,7 +5,7 @@ Programs use `importer`, which imports all rows or none.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import astuple, dataclass, field, replace
 from functools import cached_property
 from typing import Any
@@ -18,17 +18,18 @@ from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.permissions import Permission
+from portal.core.permissions import Permission, Role
 from portal.identity.people.email_addresses import address_key
 from portal.lib.company_names import get_base_key, get_legal_key
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.report import ImportReport
-from portal.members.dto import MemberView
+from portal.members.dto import MemberView, SeatView
 from portal.members.models import Appointee, EndedAccess, Merged
 from portal.members.people import service as people
 from portal.members.people.access import find_seat, needs_step_up
 from portal.members.people.appointments import map_former_signers
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
+from portal.members.people.replacement import find_signer_seat
 from portal.members.people.signers import get_company_signers
 from portal.members.registry import service as registry
 from portal.members.registry.companies import CONTACT_FIELDS, SheetCompany, list_differing_identifiers
@@ -40,6 +41,7 @@ from portal.members.registry.review_people import (
     LEAVE_OUT,
     Choice,
     PeopleReview,
+    PersonReview,
     review_people,
     update_person,
 )
@@ -129,6 +131,8 @@ class ImportReview:
     """The member id and address of each removed person who has a seat."""
     decisions: Decisions = field(default_factory=Decisions)
     registry_state: object = field(default=None, repr=False)
+    signer_seats: Mapping[tuple[str, str], SeatView] = field(default_factory=dict)
+    """See `map_signer_seats`."""
 
     def list_companies(self, outcome: str) -> list[CompanyReview]:
         """Return the companies with this `CompanyReview.outcome`."""
@@ -197,6 +201,7 @@ def review_import(
         list_accounts(session, companies),
         decisions,
         state,
+        map_signer_seats(session, companies),
     )
 
 
@@ -215,6 +220,30 @@ def read_registry_state(session: Session, act: Actor) -> object:
 def list_accounts(session: Session, companies: Iterable[CompanyReview]) -> tuple[tuple[str, str], ...]:
     """Return the member id and address of each removed person who has a seat."""
     return tuple(person for person in _list_removed(companies) if find_seat(session, *person))
+
+
+def list_replaced_signers(companies: Iterable[CompanyReview]) -> list[tuple[str, PersonReview]]:
+    """Return the member id and entry of each signer who is replaced or removed, not merely corrected."""
+    return [
+        (company.member.id, former)
+        for company in companies
+        if company.member and company.action.value == "update" and not company.people.corrects_signer
+        if (former := company.people.former_signer)
+    ]
+
+
+def map_signer_seats(session: Session, companies: Sequence[CompanyReview]) -> dict[tuple[str, str], SeatView]:
+    """Return the replaced signers' seats that have their own Remove account box, by member id and address.
+
+    Those in `list_accounts` share one ticked box instead, unless they are company admins.
+    """
+    shared = list_accounts(session, companies)
+    return {
+        (member_id, former.person.email): seat
+        for member_id, former in list_replaced_signers(companies)
+        if (seat := find_signer_seat(session, member_id, former.stored))
+        if Role.manager in seat.granted or (member_id, former.person.email) not in shared
+    }
 
 
 def _list_removed(companies: Iterable[CompanyReview]) -> list[tuple[str, str]]:

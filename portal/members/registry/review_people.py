@@ -89,6 +89,12 @@ class PeopleReview:
         return next((one for one in self.entries if one.stored_role == "signs" != one.role.value), None)
 
     @property
+    def corrects_signer(self) -> bool:
+        """Whether the signer's address is removed in favour of another with the same name."""
+        old, new = self.former_signer, self.signer
+        return bool(old and new and old.role.value == "remove" and old.person.name == new.name != "")
+
+    @property
     def has_changes(self) -> bool:
         """Whether anyone's role or details change."""
         return self.changes_contact or any(

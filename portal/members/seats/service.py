@@ -131,6 +131,7 @@ def _build_views(session: Session, rows: Iterable[Any]) -> tuple[SeatView, ...]:
                 row.disabled,
                 row.print_position,
                 has_left,
+                row.is_replaced,
             )
         )
     return tuple(views)
@@ -344,13 +345,14 @@ def make_seat(
     verified_by: str | None,
     verified_name: str | None = None,
     claim: bool = True,
+    is_replaced: bool = False,
 ) -> SeatView:
     """Create a seat, or add the roles to the person's active one. The caller must check permissions.
 
     A binding role comes with a claim based on *authority*, which stays pending unless the association vouches
     for it (*verified*). *verified_name* is the name vouched for, by default the person's own. *verified_by*
     is who made the statement, verified or not. If *claim* is False, the role is inactive until someone claims
-    the authority. Private to this package.
+    the authority. *is_replaced* comes from the invitation. Private to this package.
     """
     where = (Seat.person_id == person_id, Seat.member_id == member_id, Seat.ended_at.is_(None))
     row = session.scalars(sa.select(Seat).where(*where).with_for_update()).first()
@@ -361,6 +363,8 @@ def make_seat(
         session.add(row)
     row.roles = sorted({*row.roles, *(role.value for role in roles)})
     row.title = {**row.title, **title}
+    if is_replaced and Role.signatory in roles and not row.is_replaced:
+        row.is_replaced, row.awaits_removal = True, row.roles == [Role.signatory.value]
     session.flush()
     if set(roles) & BINDING_ROLES and claim:
         basis = authority_store.build_stated_basis(authority, staff=member_id is None)
@@ -402,17 +406,24 @@ def grant_roles(
         step_up_binding(CHANGE_ROLES_BINDING, seat_id), [role.value for role in roles]
     )
     row = lock_managed_seat(session, act, Permission.seat_manage, seat_id, binding)
-    old_roles = {Role(role) for role in row.roles}
-    added_roles = set(roles) - old_roles
+    added_roles = set(roles) - set(map(Role, row.roles))
     check_roles(act, row.member_id, roles, for_self=bool(added_roles) and row.person_id == act.person_id)
     if added_roles & BINDING_ROLES:
         raise Conflict(
             msg("To assign the Signer or Officer role, request verification of the user’s signing authority.")
         )
-    row.roles = sorted(role.value for role in roles)
     row.title = dict(title) if title is not None else row.title
     if print_position is not None:
         row.print_position = print_position or None
+    store_roles(session, act, row, roles)
+    return load_seat(session, row.id)
+
+
+def store_roles(session: Session, act: Actor, row: Seat, roles: Collection[Role]) -> None:
+    """Set a locked seat's roles, and notify its holder. The caller must check permissions."""
+    old_roles = {Role(role) for role in row.roles}
+    row.roles = sorted(role.value for role in roles)
+    row.is_replaced &= Role.signatory in roles
     session.flush()
     check_administrator_remains(session, row, Role.administrator in old_roles)
     check_manager_remains(session, act, row, Role.manager in old_roles)
@@ -422,7 +433,6 @@ def grant_roles(
         identity.revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
         emails.notify_seat_change(session, act, row, "changed")
     log.append(session, act, "members:seat:changed", row.id, {"member": row.member_id, "roles": row.roles})
-    return load_seat(session, row.id)
 
 
 def end_seat(session: Session, act: Actor, *, seat_id: str) -> None:

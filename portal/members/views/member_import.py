@@ -31,6 +31,7 @@ from portal.members.forms.registry import (
     MemberForm,
     MemberImportForm,
 )
+from portal.members.forms.replacement import ReplacementForm
 from portal.members.registry.applying import store_review
 from portal.members.registry.columns import MAX_BYTES
 from portal.members.registry.review import Decisions, ImportReview, review_import
@@ -107,6 +108,7 @@ def _preview_import(errors: tuple[FieldError, ...] = ()) -> ResponseReturnValue:
         **_arrange_preview(review),
         labels={option: label.render(act.language) for option, label in labels.items()},
         fields=MemberForm(formdata=None),
+        accounts_form=ReplacementForm(),
         confirm=ConfirmMemberImportForm(formdata=None, table=table, shown=review.plan_digest).bind_to(
             review.digest
         ),
@@ -213,7 +215,7 @@ def confirm() -> ResponseReturnValue:
     if review.digest != shown:
         return _preview_again()
     try:
-        db.run(store_review, act, review=review, shown=shown)
+        db.run(store_review, act, review=review, shown=shown, account_choice=form.get_account_choice())
     except StepUpRequiredError as error:
         return _preview_import(to_form_errors(error))
     except (StaleDataError, ValidationError):

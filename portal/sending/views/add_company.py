@@ -16,6 +16,9 @@ from portal.core.errors import FieldError, PortalError, StepUpRequiredError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.members import service as members
+from portal.members.forms.replacement import ReplacementForm
+from portal.members.people.replacement import find_signer_seat
+from portal.members.people.signers import find_company_signer, is_company_signer
 from portal.sending import service
 from portal.sending.matching import Match
 from portal.sending.signers import Signer
@@ -28,13 +31,12 @@ from portal.signoffs.requests import service as requests
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.form_errors import to_form_errors
-from portal.web.forms import StepUpForm
 from portal.web.mail_notices import describe_sending
 from portal.web.responses import flash_and_redirect, flash_problem
 
 
-class AddSignerForm(FutureLettersForm, StepUpForm):
-    """A company and its signer. Step-up is needed only at Strict assurance."""
+class AddSignerForm(FutureLettersForm, ReplacementForm):
+    """A company and its signer. Step-up is needed only at Strict assurance, or to change an account."""
 
     permission = Permission.invitation_send
     typed = ("company", "email")
@@ -73,7 +75,7 @@ def add_signer(round_id: str) -> ResponseReturnValue:
     form = AddSignerForm().bind_to("add signer", round_id)
     needs_step_up = db.fetch(requests.needs_step_up, view.campaign_id)
     problems: tuple[FieldError, ...] = ()
-    status, question, signer = 422, None, None
+    status, question, signer, seat = 422, None, None, None
     if not (form.name.data or form.email.data) and (signer := _find_signer(act, view.letter_id, form)):
         form.name.data, form.email.data, status = signer.name, signer.email, 200
     elif form.validate_on_submit():
@@ -81,11 +83,15 @@ def add_signer(round_id: str) -> ResponseReturnValue:
             db.read(service.inspect_added_signer, act, round_id=round_id, signer=form.get_signer())
         )
         form.asked.data = match.signer.company
+        choice = form.get_account_choice()
+        seat = _find_replaced_seat(match) if choice and form.future_letters.data else None
         if match.similar and form.asked.raw_data:
             status, question = 200, match
+        elif choice and seat and seat.id not in choice.offered_ids:
+            status, signer = 200, match.signer
         else:
             try:
-                actor = form.verify_step_up() if needs_step_up else act
+                actor = form.verify_step_up() if needs_step_up or seat else act
                 copies = _copies_colleagues(act, view.letter_id)
                 db.run(
                     service.add_signer,
@@ -95,6 +101,7 @@ def add_signer(round_id: str) -> ResponseReturnValue:
                     about=form.about,
                     copy_colleagues=copies,
                     future_letters=form.get_future_choice(),
+                    account_choice=choice,
                 )
             except StepUpRequiredError as error:
                 status = error.status
@@ -105,7 +112,17 @@ def add_signer(round_id: str) -> ResponseReturnValue:
                     flash_problem(match.describe_similar(current_language()))
                 return flash_and_redirect(_describe_result(match), "signoffs.show", round_id=round_id)
     context = {"round": view, "form": form, "problems": problems, "needs_step_up": needs_step_up}
-    return render_template("sending/add_signer.html", question=question, suggested=signer, **context), status
+    page = render_template(
+        "sending/add_signer.html", question=question, suggested=signer, seat=seat, **context
+    )
+    return page, status
+
+
+def _find_replaced_seat(match: Match) -> members.SeatView | None:
+    """Return the account of the member's signer, if someone else was entered."""
+    if match.member is None or db.fetch(is_company_signer, match.key, match.signer.email):
+        return None
+    return db.fetch(find_signer_seat, match.key, db.fetch(find_company_signer, match.key))
 
 
 def _find_signer(act: Actor, letter_id: str, form: AddSignerForm) -> Signer | None:

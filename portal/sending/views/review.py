@@ -291,6 +291,11 @@ def _needs_step_up(act: Actor, form: ReviewForm, letter_review: service.Review) 
     return db.read(service.needs_invitations, act, review=letter_review, strict=bool(form.strict.data))
 
 
+def _changes_accounts(form: ReviewForm, letter_review: service.Review) -> bool:
+    typed = db.fetch(list_typed_exceptions, letter_review) if form.offered_seats.data else ()
+    return any(one.usual_seat and one.match.key in (form.appoint.data or ()) for one in typed)
+
+
 def _submit(
     act: Actor, form: ReviewForm, letter_review: service.Review, rule: dict[str, Any]
 ) -> ResponseReturnValue:
@@ -317,8 +322,9 @@ def _submit(
         "order_rule": form.order_rule.data,
         "issuers": form.get_issuers(),
         "appoint": form.get_appointed(),
+        "account_choice": form.get_account_choice(),
     }
-    if _needs_step_up(act, form, letter_review):
+    if _needs_step_up(act, form, letter_review) or _changes_accounts(form, letter_review):
         act = form.verify_step_up()
     if "circulate" in request.form:
         db.run(circulate_on_terms, act, review=letter_review, **arguments)

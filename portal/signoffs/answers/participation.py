@@ -13,7 +13,7 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, NotFound
-from portal.core.permissions import Permission
+from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
 from portal.drafting.discussion import comments
 from portal.drafting.text.alignment import PassageLocation
@@ -113,7 +113,7 @@ def take_part(session: Session, act: Actor, *, round_id: str) -> RoundView:
     """
     require_permission(act, Permission.round_read)
     row = db.lock_row_shared(session, Round, round_id)
-    line = lock_roll_entry(session, act, row)
+    line = lock_roll_entry(session, act, row, to_prepare=bool(act.roles & {Role.contributor, Role.manager}))
     view = build_round_view(session, row)
     require_open(view, act)
     if act.is_supporter or act.has_left:

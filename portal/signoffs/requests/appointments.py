@@ -15,12 +15,17 @@ from portal.members.invitations.signers import is_supporter
 from portal.members.member_merge import map_merged_ids
 from portal.members.people.appointments import dismiss_signer
 from portal.members.people.colleagues import CompanyPerson
+from portal.members.people.replacement import AccountChoice, retire_signer
 from portal.members.people.signers import appoint_signer, get_company_signers
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
 
 
 def appoint_as_chosen(
-    session: Session, act: Actor, rows: Sequence[SignatureRequest], chosen: Collection[str] | None
+    session: Session,
+    act: Actor,
+    rows: Sequence[SignatureRequest],
+    chosen: Collection[str] | None,
+    account_choice: AccountChoice | None = None,
 ) -> None:
     """Appoint the holders of *rows* whose member id is *chosen*, or all of them if the caller has no choice.
 
@@ -37,6 +42,7 @@ def appoint_as_chosen(
         if is_chosen and not is_supporter(session, company_id):
             person = CompanyPerson(row.email, row.name, row.title)
             appoint_signer(session, act, company_id, person, dismiss=act.is_staff and chosen is not None)
+            retire_signer(session, act, company_id, signer, account_choice)
 
 
 def dismiss_replaced(session: Session, act: Actor, old: SignatureRequest) -> None:

@@ -30,6 +30,7 @@ from portal.members.invitations.joining import record_letter_sent
 from portal.members.invitations.service import get_invitee_name_error
 from portal.members.member_merge import get_company_id, list_company_ids, map_merged_ids
 from portal.members.people.appointments import dismiss_signer
+from portal.members.people.replacement import AccountChoice, queue_settlement
 from portal.signoffs.models import Round
 from portal.signoffs.requests import accounts, appointments, case, former_signers, history, links
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
@@ -67,6 +68,8 @@ class Mailing:
     is_copy: bool = False
     appoint: Collection[str] | None = None
     """The members whose new signer also signs future letters. None means all."""
+    account_choice: AccountChoice | None = None
+    """What happens to the accounts of the signers whom they replace."""
 
 
 def select_current(letter_id: str, member_ids: Collection[str]) -> sa.Select[SignatureRequest]:
@@ -201,7 +204,7 @@ def _appoint(
         for old in holders:
             if mailing.appoint is None and act.is_staff and old.email_key != row.email_key:
                 appointments.dismiss_replaced(session, act, old)
-    appointments.appoint_as_chosen(session, act, candidates, mailing.appoint)
+    appointments.appoint_as_chosen(session, act, candidates, mailing.appoint, mailing.account_choice)
 
 
 def _update_details(old: SignatureRequest, row: SignatureRequest) -> None:
@@ -267,6 +270,7 @@ def replace_request(
     adopt_links(session, copied, row)
     if not row.for_works:
         _hand_over(session, act, existing, row)
+        former_signers.settle_replaced(session, act, row.member_id)
     email_link(session, act, row)
     return row
 
@@ -341,6 +345,7 @@ def revoke(session: Session, act: Actor, row: SignatureRequest) -> None:
     session.flush()
     links.cancel_unsent_links(session, act, row.id)
     signers.revoke_if_pending(session, act, row.invitation_id)
+    queue_settlement(session, act, get_company_id(session, row.member_id))
     log.append(session, act, "signoffs:request:revoked", row.id, {"round": row.round_id})
 
 

@@ -18,27 +18,58 @@ from portal.members.authority_rules import is_same_person_name
 from portal.members.dto import SeatView
 from portal.members.invitations import signers
 from portal.members.member_merge import list_company_ids
+from portal.members.people import replacement
+from portal.members.people.appointments import is_former_signer
 from portal.signoffs.models import Round
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_case
 
 
 def require_not_replaced(session: Session, act: Actor, campaign_id: str) -> None:
-    """Raise `Forbidden` if the actor was the company's signer in the case, and staff chose someone else.
+    """Raise `Forbidden` if staff replaced the actor as the signer of the case, or of the company.
 
-    A user who was never asked is not affected. A role that comes from a link ends with its request instead.
+    Whoever holds the case's current request is not affected, and neither are the company's other users.
+    A role that comes from a link ends with its request instead.
     """
     if act.member_id is None or act.grant is not None:
         return
     rows = _list_case_requests(session, list_company_ids(session, act.member_id), campaign_id)
-    if len(rows) <= 1:
-        return
-    for seat in members.list_active_seats(session, act.member_id):
-        own = filter_own_requests(rows, seat) if seat.person_id == act.person_id else []
-        has_successor = own and any(row.sent_by_staff and row.id > own[-1].id for row in rows)
-        if has_successor and not _has_current(session, own):
+    for seat in members.list_person_seats(session, act.person_id or ""):
+        if seat.member_id == act.member_id and _is_shut_out(session, seat, rows):
             raise Forbidden(
                 msg("You are no longer your company’s signer for this letter. Contact the association.")
             )
+
+
+def _is_shut_out(session: Session, seat: SeatView, rows: Sequence[SignatureRequest]) -> bool:
+    if seat.is_replaced:
+        return not _has_current(session, _filter_kept_requests(session, rows, seat))
+    own = filter_own_requests(rows, seat)
+    has_successor = bool(own) and any(row.sent_by_staff and row.id > own[-1].id for row in rows)
+    return has_successor and not _has_current(session, own)
+
+
+def _filter_kept_requests(
+    session: Session, rows: Sequence[SignatureRequest], seat: SeatView
+) -> list[SignatureRequest]:
+    """Return a replaced signer's own requests, without those of a successor who has the same name."""
+    return [
+        row
+        for row in filter_own_requests(rows, seat)
+        if row.email_key == address_key(seat.email)
+        or is_former_signer(session, seat.member_id or "", row.email)
+    ]
+
+
+def settle_replaced(session: Session, act: Actor, member_id: str) -> None:
+    """End what `retire_signer` marked at the company, unless a current request needs it. Idempotent."""
+    member_ids = list_company_ids(session, member_id)
+    query = sa.select(SignatureRequest).where(SignatureRequest.member_id.in_(member_ids), IS_CURRENT)
+    held = session.scalars(query.filter_by(is_copy=False)).all()
+    needed = [row.invitation_id for row in held if row.invitation_id]
+    replacement.revoke_replaced_invitations(session, act, member_ids[0], needed)
+    for seat in replacement.lock_replaced_seats(session, member_ids[0]):
+        if not _filter_kept_requests(session, held, seat):
+            replacement.end_signer_role(session, act, seat)
 
 
 def require_not_replaced_in_round(session: Session, act: Actor, row: Round) -> None:
@@ -50,12 +81,14 @@ def require_not_replaced_in_round(session: Session, act: Actor, row: Round) -> N
 def remove_replaced_user(session: Session, act: Actor, old: SignatureRequest, new: SignatureRequest) -> None:
     """Remove the user that the revoked request *old* was for, if they were invited only to sign.
 
-    They stay while they are the signer in another case. The caller must check permissions.
+    They stay while they are the signer in another case. If they were also replaced as the company's signer,
+    staff's choice applies instead. The caller must check permissions.
     """
     member_ids = list_company_ids(session, old.member_id)
     for seat in members.list_active_seats(session, member_ids[0]):
         own = filter_own_requests(session.scalars(_select_requests(member_ids)).all(), seat)
-        if old in own and address_key(seat.email) != new.email_key and not _has_current(session, own):
+        stays = seat.is_replaced or address_key(seat.email) == new.email_key
+        if old in own and not stays and not _has_current(session, own):
             signers.end_requested_seat(session, act, seat, old.email_key)
 
 

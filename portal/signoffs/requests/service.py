@@ -26,13 +26,14 @@ from portal.identity.people.email_addresses import address_key
 from portal.members.invitations import signers
 from portal.members.member_merge import get_company_id, map_merged_ids
 from portal.members.people.appointments import dismiss_signer
+from portal.members.people.replacement import AccountChoice
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry, Round, is_supporter_id
 from portal.signoffs.requests import accounts, case, copies, dispatch, links, tokens
 from portal.signoffs.requests.codes import MAX_WRONG_CODES, send_code
 from portal.signoffs.requests.dispatch import MAX_MESSAGE, Mailing
 from portal.signoffs.requests.dto import LinkView, SignatureRequestView
-from portal.signoffs.requests.former_signers import require_not_replaced
+from portal.signoffs.requests.former_signers import require_not_replaced, settle_replaced
 from portal.signoffs.requests.grants import declare_authority, lock_granted_request
 from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.models import (
@@ -96,6 +97,7 @@ def request_signature(
     letter_id: str | None = None,
     keep_copied: bool = False,
     future_letters: bool | None = None,
+    account_choice: AccountChoice | None = None,
 ) -> SignatureRequestView:
     """Make a person the member's signer in a letter's case, and end the earlier one's links and sessions.
 
@@ -103,7 +105,8 @@ def request_signature(
     current signer while the stage is open. At Strict assurance, a person who is not yet a signatory is also
     invited as one, which needs the permission and step-up of any invitation. *about* is the binding of that
     step-up if one proof covers several signers. With *keep_copied*, the earlier signer stays copied.
-    Unless *future_letters* is false, a new signer also becomes the company's.
+    Unless *future_letters* is false, a new signer also becomes the company's. See `retire_signer` for
+    *account_choice*.
 
     Raises `ValidationError` for an invalid name or address, and `Conflict` if a signer acts too late.
     """
@@ -111,7 +114,11 @@ def request_signature(
     invitee = signers.Invitee(member_id, name, email, language or "", title)
     earlier = session.scalars(dispatch.select_in_case(session, stage.campaign_id, member_id)).all()
     mailing = Mailing(
-        stage, message, about, appoint=choose_appointed(member_id, future_letters=future_letters)
+        stage,
+        message,
+        about,
+        appoint=choose_appointed(member_id, future_letters=future_letters),
+        account_choice=account_choice,
     )
     row = dispatch.replace_request(session, act, invitee, mailing)
     if keep_copied:
@@ -136,6 +143,7 @@ def request_signatures(
     about: str | None = None,
     copy_colleagues: bool | None = None,
     appoint: Collection[str] | None = None,
+    account_choice: AccountChoice | None = None,
 ) -> None:
     """Ask one person per member to sign in an open round. Staff only.
 
@@ -151,7 +159,7 @@ def request_signatures(
     roll = session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == round_id))
     if not {invitee.member_id for invitee in invitees} <= set(roll):
         raise NotFound
-    mailing = Mailing(stage, message, about, appoint=appoint)
+    mailing = Mailing(stage, message, about, appoint=appoint, account_choice=account_choice)
     _send(session, act, invitees, mailing, copy_colleagues=copy_colleagues)
 
 
@@ -165,6 +173,7 @@ def request_comments(
     due: datetime | None = None,
     copy_colleagues: bool | None = None,
     appoint: Collection[str] | None = None,
+    account_choice: AccountChoice | None = None,
 ) -> None:
     """Like `request_signatures`, for comments on the latest revision by members invited to its campaign.
 
@@ -175,7 +184,7 @@ def request_comments(
     stage = build_draft_stage(session, drafting.lock_letter(session, letter_id))
     if not stage.takes_comments:
         raise Conflict(msg("This letter has already been sent for signature."))
-    mailing = Mailing(stage, message, comments_due=due, appoint=appoint)
+    mailing = Mailing(stage, message, comments_due=due, appoint=appoint, account_choice=account_choice)
     _send(session, act, invitees, mailing, copy_colleagues=copy_colleagues)
 
 
@@ -190,6 +199,8 @@ def _send(
     dispatch.send_requests(session, act, invitees, mailing)
     member_ids = [invitee.member_id for invitee in invitees]
     copies.send_copies(session, act, member_ids, mailing, copy_colleagues=copy_colleagues)
+    for member_id in sorted(set(member_ids).intersection(mailing.appoint or ())):
+        settle_replaced(session, act, member_id)
 
 
 def request_works(

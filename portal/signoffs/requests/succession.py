@@ -12,6 +12,7 @@ from portal.campaigns.sharing import drop_unshareable
 from portal.core.actor import Actor
 from portal.identity.people.email_addresses import address_key
 from portal.members.member_merge import list_company_ids
+from portal.members.people.replacement import AccountChoice
 from portal.signoffs.requests import overview, service
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest
 from portal.signoffs.requests.stage import get_letter_id
@@ -51,6 +52,7 @@ def replace_signers(
     about: str,
     keep_copied: bool = False,
     future_letters: bool | None = None,
+    account_choice: AccountChoice | None = None,
 ) -> service.SignatureRequestView:
     """Call `request_signature` in each case, keeping its language and message. Return the last request.
 
@@ -74,5 +76,6 @@ def replace_signers(
             about=about,
             keep_copied=keep_copied,
             future_letters=future_letters,
+            account_choice=account_choice,
         )
     return request

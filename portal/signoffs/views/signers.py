@@ -15,12 +15,14 @@ from portal import db
 from portal.campaigns.service import load_campaign
 from portal.core.errors import Conflict, PortalError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
-from portal.core.permissions import Permission
+from portal.core.permissions import Permission, Role
 from portal.identity.people.email_addresses import address_key
 from portal.members.authority_rules import is_same_person_name
-from portal.members.invitations.signers import is_supporter
+from portal.members.forms.replacement import ReplacementForm
+from portal.members.invitations.signers import is_requested_seat, is_supporter
 from portal.members.member_merge import get_company_id
-from portal.members.people.colleagues import get_person_entry_id, list_colleagues
+from portal.members.people.colleagues import CompanyPerson, get_person_entry_id, list_colleagues
+from portal.members.people.replacement import find_signer_seat
 from portal.members.people.signers import find_company_signer
 from portal.signoffs.forms.future_letters import FutureLettersForm
 from portal.signoffs.requests import holders, overview, succession
@@ -29,13 +31,12 @@ from portal.signoffs.rounds import reminders
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.forms import StepUpForm
 from portal.web.mail_notices import describe_sending
 from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_message, flash_problem
 
 
-class SignerForm(FutureLettersForm, StepUpForm):
+class SignerForm(FutureLettersForm, ReplacementForm):
     """The person who should sign. At Strict this invites them, which needs step-up authentication."""
 
     permission = Permission.invitation_send
@@ -72,12 +73,10 @@ def request_signer(
     others = db.read(succession.find_other_cases, act, signer=signer)
     form.cases.choices = [(key, describe_case(other.stage, act.language)) for key, other in others.items()]
     company_id = db.fetch(get_company_id, member_id)
-    usual, key = (
-        db.fetch(find_company_signer, company_id),
-        address_key(signer.request.email if signer.request else ""),
-    )
-    colleagues = db.fetch(list_colleagues, [company_id]).get(company_id, ())
+    usual = db.fetch(find_company_signer, company_id)
+    seat = db.fetch(find_signer_seat, company_id, usual)
     if not form.is_submitted():
+        key = address_key(signer.request.email if signer.request else "")
         form.future_letters.data = usual is not None and address_key(usual.email) == key
         form.cases.data = list(others)
     uses: list[LazyMessage] = []
@@ -89,10 +88,11 @@ def request_signer(
         form.checked.data = form.email.data
     elif is_valid:
         chosen = [*(others[key] for key in others if key in (form.cases.data or ())), signer]
+        changes_seat = seat and form.future_letters.data and form.offered_seats.data
         with form.catch_errors(PortalError, inline=False):
             new_request = db.run(
                 succession.replace_signers,
-                form.verify_step_up() if any(view.needs_step_up for view in chosen) else act,
+                form.verify_step_up() if changes_seat or any(view.needs_step_up for view in chosen) else act,
                 signers=chosen,
                 member_id=member_id,
                 name=form.name.data or "",
@@ -100,11 +100,11 @@ def request_signer(
                 about=form.about,
                 keep_copied=form.keep_copied.data,
                 future_letters=form.get_future_choice(),
+                account_choice=form.get_account_choice(),
             )
             for message in uses:
                 flash_message(message)
             return return_to_status(signer.stage, msg("Request sent to %(email)s.", email=new_request.email))
-    back = _get_return_path(signer.stage)
     page = render_template(
         "signoffs/request_signer.html",
         signer=signer,
@@ -113,12 +113,27 @@ def request_signer(
         uses=uses,
         usual=usual,
         is_supporter=db.fetch(is_supporter, company_id),
-        is_colleague=any(address_key(person.email) == key for person in colleagues),
+        seat=seat,
         correction=correction,
-        back=back,
+        back=_get_return_path(signer.stage),
         needs_step_up=any(view.needs_step_up for view in (signer, *others.values())),
+        **_describe_holder(signer, company_id),
     )
     return page, form.status_code
+
+
+def _describe_holder(signer: overview.SignerView, company_id: str) -> dict[str, object]:
+    """Return the template's values for what the case's signer keeps if they lose only this case."""
+    if signer.request is None:
+        return {"is_colleague": False, "holder_seat": None}
+    key = address_key(signer.request.email)
+    colleagues = db.fetch(list_colleagues, [company_id]).get(company_id, ())
+    seat = db.fetch(find_signer_seat, company_id, CompanyPerson(signer.request.email, signer.request.name))
+    return {
+        "is_colleague": any(address_key(person.email) == key for person in colleagues),
+        "holder_seat": seat if seat and Role.signatory in seat.roles and not seat.is_replaced else None,
+        "is_invited_to_sign": seat and db.fetch(is_requested_seat, seat, key),
+    }
 
 
 def _suggest_correction(signer: overview.SignerView, form: SignerForm) -> _Correction | None:

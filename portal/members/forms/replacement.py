@@ -1,0 +1,20 @@
+"""The Remove account box of every form that replaces a company's signer."""
+
+from __future__ import annotations
+
+from wtforms import SelectMultipleField
+
+from portal.members.people.replacement import AccountChoice
+from portal.web.forms import StepUpForm
+
+
+class ReplacementForm(StepUpForm):
+    """The fields of ``templates/members/replacement.html``. Their values are seat ids."""
+
+    remove_seats = SelectMultipleField(validate_choice=False)
+    offered_seats = SelectMultipleField(validate_choice=False)
+
+    def get_account_choice(self) -> AccountChoice | None:
+        """Return what staff chose, or None for a client whose form has no such choice."""
+        offered = self.offered_seats.data
+        return AccountChoice(self.about, offered, self.remove_seats.data or ()) if offered else None
