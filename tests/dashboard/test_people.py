@@ -262,3 +262,18 @@ def test_people_pages_belong_to_the_members_tab(app, draft):
 def test_removal_offers_no_successor_in_japanese(app, vote, kana):
     db.run(choose_language, vote.staff, language="ja")
     assert "後任なし" in open_page(app, vote, "remove").text_content()
+
+
+@pytest.mark.variation
+def test_blanked_contact_whose_address_was_corrected_signs_when_entered_again(draft):
+    def set_contact(person):
+        member = change(draft, members.get_member)
+        row = people.with_contact(members.MemberRow.from_view(member), person)
+        change(draft, members.edit_member, row=row, shown=member.digest)
+
+    set_contact(KANA)
+    set_contact(CompanyPerson(""))
+    change(draft, people.add_colleague, person=KANA)
+    change(draft, people.correct_person, email=EMAIL, person=RIN)
+    set_contact(KANA)
+    assert entries(draft)[EMAIL].is_signer

@@ -97,6 +97,8 @@ def correct_person(
     if is_contact:
         _store_contact(session, act, member, person, about, is_correction=True)
     elif is_new_address:
+        if key == address_key(member.blanked_email):
+            member.blanked_email = ""
         end_access(session, act, member_id, email, about=about)
     if key in colleagues:
         _store_colleague(session, act, member_id, person, colleagues[key])
