@@ -13,7 +13,9 @@ from portal.members.invitations.contacts import invite_contacts
 from portal.members.people import service as people
 from portal.members.people.signers import is_company_signer
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.participation import take_part
 from portal.signoffs.requests import service as requests
+from tests.conftest import make_actor
 from tests.signoffs.requests.helpers import configure, latest_token
 from tests.support.scenarios.replacement import KANA, RIN, Replacement, run_replacement_jobs
 
@@ -117,6 +119,16 @@ def test_replaced_signer_who_is_asked_for_one_letter_signs_only_that(acme):
     with pytest.raises(Forbidden):
         acme.sign(acme.send(RIN))
     acme.sign(held)
+
+
+@pytest.mark.variation
+def test_company_admin_who_holds_another_case_still_takes_part_in_new_letters(acme):
+    acme.join(Role.manager)
+    acme.send()
+    acme.open_make_signer()
+    acme.submit(cases=[])
+    user = {"member_id": acme.member_id, "person_id": acme.user.person_id, "at": datetime.now(UTC)}
+    db.run(take_part, make_actor(Role.signatory, Role.manager, **user), round_id=acme.send(RIN).id)
 
 
 @pytest.mark.variation

@@ -83,15 +83,15 @@ def add_signer(round_id: str) -> ResponseReturnValue:
             db.read(service.inspect_added_signer, act, round_id=round_id, signer=form.get_signer())
         )
         form.asked.data = match.signer.company
-        choice = form.get_account_choice()
-        seat = _find_replaced_seat(match) if choice and form.future_letters.data else None
+        seat = _find_replaced_seat(match)
+        choice = form.get_account_choice() if form.future_letters.data else None
         if match.similar and form.asked.raw_data:
             status, question = 200, match
         elif choice and seat and seat.id not in choice.offered_ids:
             status, signer = 200, match.signer
         else:
             try:
-                actor = form.verify_step_up() if needs_step_up or seat else act
+                actor = form.verify_step_up() if needs_step_up or (seat and choice) else act
                 copies = _copies_colleagues(act, view.letter_id)
                 db.run(
                     service.add_signer,
