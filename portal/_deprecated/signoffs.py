@@ -27,10 +27,10 @@ from portal.signoffs.preconditions import (
     SubmissionRef,
     get_current_submission,
 )
-from portal.signoffs.requests.accounts import has_two_person_rule
 from portal.signoffs.requests.links import (
     Purpose,
     get_stage_names,
+    has_two_person_rule,
     list_needing_sign_in,
     queue_request_emails,
 )

@@ -34,7 +34,7 @@ from portal.sending.signers import Signer
 from portal.signoffs import consents, tally
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.receipts.document import DisplayedDigests
-from portal.signoffs.requests.accounts import has_two_person_rule
+from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.rounds import frame, preflight, readiness
 from portal.signoffs.rounds.preview import RoundTerms

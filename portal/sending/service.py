@@ -45,7 +45,7 @@ from portal.signoffs import emails
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.evaluation import bind_members, parse_rule
 from portal.signoffs.requests import service as requests
-from portal.signoffs.requests.accounts import has_two_person_rule
+from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.requests.signer_fields import get_signer_fields
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.rounds.roll import Rule

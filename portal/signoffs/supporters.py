@@ -38,7 +38,7 @@ from portal.signoffs.models import IS_MEMBER, SUPPORTER_KIND, Decision, RollEntr
 from portal.signoffs.preconditions import CLOSED_MESSAGE, SubmissionRef, require_open, validate_answer_content
 from portal.signoffs.receipts.document import DisplayedDigests, format_evidence_time
 from portal.signoffs.requests import dispatch
-from portal.signoffs.requests.accounts import has_two_person_rule
+from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.frame import restrict_to_supporter, takes_supporters
 from portal.signoffs.rounds.opening import add_to_roll

@@ -155,3 +155,12 @@ def test_removed_user_who_is_asked_again_returns_through_the_provider(acme, leve
     jane = acme.browse_as()
     jane.open(jane.link).follow("Continue").follow(COMPANY_ACCEPT).pass_second_step()
     assert RECORDED in jane.approve().text
+
+
+@pytest.mark.variation
+def test_signer_and_staff_are_told_that_a_sister_company_needs_a_password(acme):
+    join(acme)
+    acme.send_next_letter(f"Delta GmbH, Jane Smith, {JANE}")
+    jane = acme.browse_as()
+    assert "Ask the association to send you a link" in jane.open(jane.link).text
+    assert "send them a password link" in acme.browse_as_staff().open(f"/rounds/{acme.round.id}").text

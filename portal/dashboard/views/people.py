@@ -31,8 +31,8 @@ from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.replacement import find_signer_seat
 from portal.members.people.service import add_colleague
 from portal.members.people.signers import find_company_signer
-from portal.signoffs.requests.accounts import has_two_person_rule
 from portal.signoffs.requests.holders import list_companies_of, list_unissued_signatures
+from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.views.signers import describe_case
 from portal.web.access import route

@@ -31,7 +31,7 @@ from portal.signoffs.answers.narrowing import narrow_naming
 from portal.signoffs.consents import Naming
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.receipts.document import DisplayedDigests
-from portal.signoffs.requests.accounts import has_two_person_rule
+from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest
 from portal.signoffs.rounds.frame import list_issuer_ids, takes_supporters
 from portal.signoffs.rounds.queries import get_roll, get_round_row, list_letter_rounds

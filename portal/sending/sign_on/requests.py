@@ -24,6 +24,7 @@ from portal.core.ids import new_id
 from portal.drafting import service as drafting
 from portal.drafting.text.document import Document, check_line
 from portal.identity import rate_limits
+from portal.identity.login import emailed_codes
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.letters.service import find_letter_issue
 from portal.lib.pdf.images import describe_image
@@ -194,7 +195,7 @@ def confirm_request(act: Actor, *, token: str, request_token: str, code: str) ->
     Raises `ValidationError` for a wrong code, and otherwise the errors of `submit_request`.
     """
     if not db.run(_confirm, act, token, request_token, code):
-        raise ValidationError([FieldError("email_code", codes.WRONG_CODE_MESSAGE)])
+        raise ValidationError([FieldError("email_code", emailed_codes.WRONG_CODE_MESSAGE)])
 
 
 def _confirm(session: Session, act: Actor, token: str, request_token: str, code: str) -> bool:
@@ -288,7 +289,7 @@ def _find_request(session: Session, token: str, *, lock: bool = False) -> SignOn
 
 
 def _awaits_code(row: SignOnRequest, view: RoundView) -> bool:
-    is_locked = row.wrong_codes >= codes.MAX_WRONG_CODES
+    is_locked = row.wrong_codes >= emailed_codes.MAX_WRONG_CODES
     return row.state is RequestState.unconfirmed and row.letter_id == view.letter_id and not is_locked
 
 

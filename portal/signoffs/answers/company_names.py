@@ -26,8 +26,8 @@ from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import RollEntry, Round, SignedName
 from portal.signoffs.preconditions import lock_roll_entry
 from portal.signoffs.receipts.document import build_actor_evidence
-from portal.signoffs.requests.accounts import has_two_person_rule
 from portal.signoffs.requests.grants import declare_authority
+from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.rounds.queries import build_round_view, get_roll_line, to_roll_line
 from portal.signoffs.rounds.signed_names import apply_current_names, apply_signed_names, get_signed_roll
 from portal.signoffs.seat_check import require_live_seat

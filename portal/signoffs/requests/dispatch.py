@@ -23,6 +23,7 @@ from portal.core.i18n.messages import LANGUAGES, msg
 from portal.core.ids import new_id
 from portal.drafting.service import load_letter
 from portal.identity import service as identity
+from portal.identity.login.emailed_codes import MAX_WRONG_CODES
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.members import service as members
 from portal.members.invitations import signers
@@ -33,7 +34,6 @@ from portal.members.people.appointments import dismiss_signer
 from portal.members.people.replacement import AccountChoice, queue_settlement
 from portal.signoffs.models import Round
 from portal.signoffs.requests import accounts, appointments, case, former_signers, history, links
-from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.links import Purpose
 from portal.signoffs.requests.models import (
     HAS_ENDED,

@@ -130,7 +130,7 @@ def _send_link(
 def _needs_step_up(session: Session, at: datetime, row: SignatureRequest) -> bool:
     stage = case.choose_stage(session, at, row)
     has_rule = stage.assurance is Assurance.strict or (
-        not row.for_works and accounts.has_two_person_rule(session)
+        not row.for_works and links.has_two_person_rule(session)
     )
     return has_rule and stage.is_open(at)
 

@@ -53,11 +53,11 @@ def send_code(session: Session, act: Actor, *, email: str, browser_token: str = 
     if error := get_email_error(email):
         raise ValidationError([FieldError("email", error)])
     browser_token, code = emailed_codes.issue_code(
-        session, act, email=email, valid_for=codes.CODE_LIFETIME, browser_token=browser_token
+        session, act, email=email, valid_for=emailed_codes.CODE_LIFETIME, browser_token=browser_token
     )
     if recipient := _find_recipient(session, email):
         context = {"member": None, "reader": "", "for_sign_in": True}
-        codes.queue_code_email(session, act, recipient.email, code, context)
+        emailed_codes.queue_code_email(session, act, recipient.email, code, context)
     return browser_token
 
 
@@ -67,7 +67,7 @@ def sign_in(act: Actor, *, email: str, browser_token: str, code: str) -> identit
     Raises `ValidationError` for a wrong, used or expired code, `RateLimitExceeded`, and `Forbidden`.
     """
     if not db.run(emailed_codes.consume_code, act, email=email, browser_token=browser_token, code=code):
-        raise ValidationError([FieldError("email_code", codes.WRONG_CODE_MESSAGE)])
+        raise ValidationError([FieldError("email_code", emailed_codes.WRONG_CODE_MESSAGE)])
     return db.run(open_session, act, email=email)
 
 

@@ -74,7 +74,7 @@ def _check_account(row: Any, *, must_sign_in: bool) -> Obstacle | None:
         )
     if must_sign_in and row.has_lost_sso:
         return Obstacle(
-            msg("The signer’s single sign-on is disabled, and they have no password."),
+            msg("The signer cannot use single sign-on for this company, and has no password."),
             msg("An administrator can send them a password link from the account’s page."),
             row.person_id,
         )
@@ -125,7 +125,7 @@ def _list_signing_in(session: Session, rows: Sequence[Any]) -> set[str]:
     return {
         row.id
         for row in rows
-        if applies_to_all or row.has_authenticator or (row.member_id, get_email_domain(row.email)) in covered
+        if applies_to_all or row.takes_no_code or (row.member_id, get_email_domain(row.email)) in covered
     }
 
 
@@ -139,10 +139,13 @@ def _select_signers(round_id: str) -> sa.Select[*tuple[Any, ...]]:
         request.invitation_id.is_(None) | (later.id > request.invitation_id),
     )
     is_linked = sa.exists().where(OidcIdentity.person_id == Person.id)
+    has_provider = is_linked.where(
+        OidcProvider.id == OidcIdentity.provider_id, OidcProvider.disabled_at.is_(None)
+    )
     can_sign_in = sa.or_(
         Person.password_hash.is_not(None),
         sa.exists().where(Passkey.person_id == Person.id, Passkey.revoked_at.is_(None)),
-        is_linked.where(OidcProvider.id == OidcIdentity.provider_id, OidcProvider.disabled_at.is_(None)),
+        has_provider.where(OidcProvider.member_id == request.member_id),
     )
     roll = sa.select(RollEntry.member_id).where(RollEntry.round_id == round_id, IS_MEMBER)
     return (
@@ -155,7 +158,7 @@ def _select_signers(round_id: str) -> sa.Select[*tuple[Any, ...]]:
             Person.disabled_at.is_not(None).label("is_disabled"),
             (is_linked & ~can_sign_in).label("has_lost_sso"),
             (can_sign_in | is_linked | sa.exists().where(Seat.person_id == Person.id)).label("has_account"),
-            sa.exists().where(Totp.person_id == Person.id).label("has_authenticator"),
+            (has_provider | sa.exists().where(Totp.person_id == Person.id)).label("takes_no_code"),
         )
         .outerjoin_from(request, Person, Person.email_key == request.email_key)
         .outerjoin(Invitation, Invitation.id == request.invitation_id)

@@ -16,6 +16,7 @@ from portal.core.assurance import Assurance
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
+from portal.identity.login.emailed_codes import MAX_WRONG_CODES
 from portal.identity.models import Person
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
@@ -24,11 +25,9 @@ from portal.notifications.email_states import select_messages
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry
 from portal.signoffs.quorum.evaluation import LocalizedName
-from portal.signoffs.requests.accounts import has_two_person_rule
 from portal.signoffs.requests.case import get_case_stages
-from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.dto import SignatureRequestView
-from portal.signoffs.requests.links import select_message_key
+from portal.signoffs.requests.links import has_two_person_rule, select_message_key
 from portal.signoffs.requests.models import IS_CURRENT, SignatureLink, SignatureRequest, is_for_letter
 from portal.signoffs.requests.service import find_signer, list_letter_requests
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS

@@ -22,6 +22,7 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.identity import rate_limits
 from portal.identity import service as identity
+from portal.identity.login.emailed_codes import MAX_WRONG_CODES
 from portal.identity.people.email_addresses import address_key
 from portal.members.invitations import signers
 from portal.members.member_merge import get_company_id, map_merged_ids
@@ -30,7 +31,7 @@ from portal.members.people.replacement import AccountChoice
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry, Round, is_supporter_id
 from portal.signoffs.requests import accounts, case, copies, dispatch, links, tokens
-from portal.signoffs.requests.codes import MAX_WRONG_CODES, send_code
+from portal.signoffs.requests.codes import send_code
 from portal.signoffs.requests.dispatch import MAX_MESSAGE, Mailing
 from portal.signoffs.requests.dto import LinkView, SignatureRequestView
 from portal.signoffs.requests.former_signers import require_not_replaced, settle_replaced

@@ -24,6 +24,7 @@ from portal.core.permissions import Permission, Role
 from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
 from portal.identity import service as identity
+from portal.identity.login.emailed_codes import MAX_WRONG_CODES
 from portal.members import service as members
 from portal.members.registry.membership import list_former_ids
 from portal.signoffs import emails, tally, vote_groups
@@ -32,7 +33,6 @@ from portal.signoffs.dto import ReminderView, RoundView
 from portal.signoffs.models import Reminder, ReminderStage, RollEntry, Round, RoundState
 from portal.signoffs.requests import accounts, dispatch
 from portal.signoffs.requests import service as requests
-from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.links import Purpose, has_left, is_stranded
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.obstacles import map_obstacles

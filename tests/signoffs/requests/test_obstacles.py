@@ -21,9 +21,9 @@ from tests.sending.link_visitor import execute, read_mail
 from tests.signoffs.requests.helpers import (
     EMAIL,
     PASSWORD,
-    anonymous_actor,
     latest_token,
     open_vote,
+    proven_invitee,
     send_request,
 )
 from tests.support.scenarios.link_signer import read_secrets
@@ -32,7 +32,7 @@ from tests.support.scenarios.voting_site import Site
 
 def answer_invitation(use_case, **arguments):
     """Accept or decline the invitation in the latest request's link."""
-    return db.run(use_case, anonymous_actor(), token=latest_token(), **arguments)
+    return db.run(use_case, proven_invitee(latest_token()), token=latest_token(), **arguments)
 
 
 def enrol():

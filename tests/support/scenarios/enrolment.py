@@ -3,14 +3,13 @@
 from dataclasses import replace
 
 from portal import db
-from portal.core.actor import system_actor
 from portal.members import service as members
 from portal.members.invitations.dto import find_account
-from tests.signoffs.requests.helpers import PASSWORD
+from tests.signoffs.requests.helpers import PASSWORD, proven_invitee
 
 
 def accept_as_invitee(token, email, at):
     """Use the account of *email* if there is one, and otherwise create it."""
     account = db.fetch(find_account, email)
-    actor = replace(system_actor(at), roles=frozenset(), person_id=account and account.id)
+    actor = replace(proven_invitee(token), at=at, person_id=account and account.id)
     return db.run(members.accept_invitation, actor, token=token, password=PASSWORD)
