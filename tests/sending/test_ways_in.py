@@ -23,6 +23,10 @@ class Way(NamedTuple):
     is_invited_first: bool = False
     """Whether the account comes from an invitation of its own, instead of from the letter's link."""
 
+    @property
+    def is_strict(self):
+        return self.settings.get("assurance") == "strict"
+
 
 WAYS = {
     "link": Way("link", {}),
@@ -93,19 +97,21 @@ def removed_signer_cannot_sign(acme, way):
     jane = enter(acme, way)
     link, staff = jane.link, acme.browse_as_staff()
     staff.open(f"/members/{acme.id}/people/remove?person={get_person_entry_id(acme.id, JANE)}")
-    assert staff.press("Remove", **SUCCESSOR, successor="typed", code=acme.get_staff_code()).status == 200
+    assert (
+        staff.press("Remove person", **SUCCESSOR, successor="typed", code=acme.get_staff_code()).status == 200
+    )
     assert_shut_out(acme, jane, link)
 
 
 def colleague_cannot_change_a_signed_list(acme, way):
-    if way.credential in {"link", "code"}:
-        kai = enter(acme, way, KAI)
-    else:
+    if way.is_invited_first or way.is_strict:
         kai = accept_invitation(acme.invite(KAI, Role.contributor, "Kai Sato"), way)
+    else:
+        kai = enter(acme, way, KAI)
     assert RECORDED in enter(acme, way).approve(works_titles="Cloud Station\r\nPaper Moon").text
-    for action in ("reopen", "rows/1/delete", "rows/new"):
+    for action in ("rows/1", "rows/1/delete", "rows/new"):
         kai.open(acme.works_path).post(f"{acme.works_path}/{action}", title="Night Ferry")
-        assert "ask Jane Smith" in kai.text.replace("Ask", "ask")
+        assert "ask Jane Smith" in kai.text
     assert (acme.count("works_row"), acme.count("works_list WHERE state = 'submitted'")) == (2, 1)
 
 
@@ -121,7 +127,7 @@ def signer_can_sign_an_hour_later(acme, way):
         jane.enter_password().press("Resubmit form")
     else:
         jane.follow(COMPANY_SIGN_IN).pass_second_step().press("Confirm and send")
-    if way.settings.get("assurance") == "strict":  # Signing in does not confirm a signature.
+    if way.is_strict:  # Signing in does not confirm a signature.
         jane.approve()
     assert RECORDED in jane.text
     assert acme.count("works_row") == 1

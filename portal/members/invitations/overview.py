@@ -157,3 +157,11 @@ def _get_state(invitation: Any, at: datetime) -> JoinState:
     if invitation.message_state in {"bounced", "failed"}:
         return JoinState.failed
     return JoinState.expired if at >= invitation.expires_at else JoinState.invited
+
+
+def select_invitations() -> sa.Subquery:
+    """Return a subquery of all invitations, with ``state`` as text, for other packages to join."""
+    state = sa.cast(Invitation.state, sa.Text).label("state")
+    return sa.select(
+        Invitation.id, Invitation.member_id, Invitation.email_key, Invitation.roles, state
+    ).subquery()

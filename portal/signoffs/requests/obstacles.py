@@ -7,16 +7,20 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 import sqlalchemy as sa
-from sqlalchemy.orm import Session, aliased
+from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.assurance import Assurance
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
-from portal.identity.models import OidcIdentity, OidcProvider, Passkey, Person, Totp
 from portal.identity.people.email_addresses import get_email_domain
+from portal.identity.people.sign_in_methods import (
+    build_sign_in_conditions,
+    list_covered_domains,
+    select_accounts,
+)
 from portal.members import service as members
-from portal.members.models import Invitation, InvitationState, Seat
+from portal.members.invitations.overview import select_invitations
 from portal.members.registry.membership import select_departed
 from portal.signoffs.models import IS_MEMBER, RollEntry, RoundState
 from portal.signoffs.requests.former_signers import filter_own_requests
@@ -25,9 +29,9 @@ from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.queries import get_round_row
 
 _INVITATION_REASONS: Final = {
-    InvitationState.declined: msg("The signer declined the account that they need to sign."),
-    InvitationState.redirected: msg("The signer suggested a colleague instead of accepting an account."),
-    InvitationState.revoked: msg("The signer’s invitation to an account was revoked."),
+    "declined": msg("The signer declined the account that they need to sign."),
+    "redirected": msg("The signer suggested a colleague instead of accepting an account."),
+    "revoked": msg("The signer’s invitation to an account was revoked."),
 }
 
 
@@ -91,7 +95,7 @@ def _check_standard(row: Any, *, must_sign_in: bool) -> Obstacle | None:
 def _check_strict(row: Any, seats: Sequence[members.SeatView]) -> Obstacle | None:
     if obstacle := _check_account(row, must_sign_in=True):
         return obstacle
-    is_invited = row.invitation_state == InvitationState.pending and Role.signatory in row.invited_roles
+    is_invited = row.invitation_state == "pending" and Role.signatory in row.invited_roles
     own = [seat for seat in seats if filter_own_requests([row], seat)]
     if is_invited or any(Role.signatory in seat.roles and not seat.renamed for seat in own):
         return None
@@ -120,8 +124,7 @@ def _explain_missing_account(row: Any) -> LazyMessage:
 def _list_signing_in(session: Session, rows: Sequence[Any]) -> set[str]:
     """Return `links.list_needing_sign_in` for the rows of `_query_doubtful`, without a query for each."""
     applies_to_all = members.get_association(session).second_factor_for_all
-    query = sa.select(OidcProvider.member_id, OidcProvider.domains).where(OidcProvider.disabled_at.is_(None))
-    covered = {(member_id, domain) for member_id, domains in session.execute(query) for domain in domains}
+    covered = list_covered_domains(session)
     return {
         row.id
         for row in rows
@@ -131,37 +134,30 @@ def _list_signing_in(session: Session, rows: Sequence[Any]) -> set[str]:
 
 def _select_signers(round_id: str) -> sa.Select[*tuple[Any, ...]]:
     """Select the current members' requests to sign, with the state of their accounts and invitations."""
-    request, later = SignatureRequest, aliased(Invitation)
+    request, account = SignatureRequest, select_accounts()
+    invitation, later = select_invitations(), select_invitations()
     has_later_invitation = sa.exists().where(
-        later.member_id == request.member_id,
-        later.email_key == request.email_key,
-        later.state == InvitationState.pending,
-        request.invitation_id.is_(None) | (later.id > request.invitation_id),
+        later.c.member_id == request.member_id,
+        later.c.email_key == request.email_key,
+        later.c.state == "pending",
+        request.invitation_id.is_(None) | (later.c.id > request.invitation_id),
     )
-    is_linked = sa.exists().where(OidcIdentity.person_id == Person.id)
-    has_provider = is_linked.where(
-        OidcProvider.id == OidcIdentity.provider_id, OidcProvider.disabled_at.is_(None)
-    )
-    can_sign_in = sa.or_(
-        Person.password_hash.is_not(None),
-        sa.exists().where(Passkey.person_id == Person.id, Passkey.revoked_at.is_(None)),
-        has_provider.where(OidcProvider.member_id == request.member_id),
-    )
+    is_linked, can_sign_in, takes_no_code = build_sign_in_conditions(account, request.member_id)
     roll = sa.select(RollEntry.member_id).where(RollEntry.round_id == round_id, IS_MEMBER)
     return (
         sa.select(request.id, request.member_id, request.name, request.email, request.email_key)
         .add_columns(
             has_later_invitation.label("has_later_invitation"),
-            Invitation.roles.label("invited_roles"),
-            Invitation.state.label("invitation_state"),
-            Person.id.label("person_id"),
-            Person.disabled_at.is_not(None).label("is_disabled"),
+            invitation.c.roles.label("invited_roles"),
+            invitation.c.state.label("invitation_state"),
+            account.c.id.label("person_id"),
+            account.c.disabled_at.is_not(None).label("is_disabled"),
             (is_linked & ~can_sign_in).label("has_lost_sso"),
-            (can_sign_in | is_linked | sa.exists().where(Seat.person_id == Person.id)).label("has_account"),
-            (has_provider | sa.exists().where(Totp.person_id == Person.id)).label("takes_no_code"),
+            (can_sign_in | is_linked).label("has_account"),
+            takes_no_code.label("takes_no_code"),
         )
-        .outerjoin_from(request, Person, Person.email_key == request.email_key)
-        .outerjoin(Invitation, Invitation.id == request.invitation_id)
+        .outerjoin_from(request, account, account.c.email_key == request.email_key)
+        .outerjoin(invitation, invitation.c.id == request.invitation_id)
         .where(is_for_round(round_id), ~request.for_works, IS_CURRENT)
         .where(request.member_id.in_(roll), request.member_id.not_in(select_departed()))
         .order_by(request.id)
@@ -178,5 +174,5 @@ def _query_doubtful(round_id: str) -> sa.Executable:
     """Select only the few signers who could have an obstacle at Standard assurance."""
     query = _select_signers(round_id)
     signer = query.selected_columns
-    has_refused = sa.or_(*(Invitation.state == state for state in _INVITATION_REASONS))
+    has_refused = sa.or_(*(signer.invitation_state == state for state in _INVITATION_REASONS))
     return query.where(signer.is_disabled | has_refused | signer.has_lost_sso)

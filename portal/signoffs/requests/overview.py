@@ -17,8 +17,8 @@ from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.identity.login.emailed_codes import MAX_WRONG_CODES
-from portal.identity.models import Person
 from portal.identity.people.email_addresses import address_key
+from portal.identity.people.sign_in_methods import select_accounts
 from portal.members import service as members
 from portal.members.authority_rules import is_same_person_name
 from portal.notifications.email_states import select_messages
@@ -145,10 +145,10 @@ def list_substitutes(
 
 @db.prepared_query
 def _query_asked(letter_id: str) -> sa.Executable:
-    row = SignatureRequest
+    row, account = SignatureRequest, select_accounts()
     return (
-        sa.select(row.id, row.member_id, row.name, row.email, row.revoked_at, Person.id.label("person_id"))
-        .outerjoin_from(row, Person, Person.email_key == row.email_key)
+        sa.select(row.id, row.member_id, row.name, row.email, row.revoked_at, account.c.id.label("person_id"))
+        .outerjoin_from(row, account, account.c.email_key == row.email_key)
         .where(is_for_letter(letter_id), ~row.for_works)
         .order_by(row.id)
     )
