@@ -70,6 +70,8 @@ def step(action):
 class PeopleMachine(CheckedSigners):
     """Three companies, six addresses and up to three cases."""
 
+    steps = STEPS
+
     @initialize(seed=st.integers(0, 2**32))
     def start(self, seed: int) -> None:
         """Give each company a contact and a colleague, invite the contacts, save a draft and send one."""
@@ -79,9 +81,9 @@ class PeopleMachine(CheckedSigners):
         self.random, self.last_job_id, self.operations = Random(seed), "", 0
         # The plan is followed from its end. Its first pass issues last, since many steps need an open letter.
         first_pass = sorted(
-            self.random.sample(STEPS, len(STEPS)), key=lambda one: one.__name__ not in ISSUING_STEPS
+            self.random.sample(self.steps, len(self.steps)), key=lambda one: one.__name__ not in ISSUING_STEPS
         )
-        self.plan = self.random.sample(STEPS, len(STEPS)) + first_pass
+        self.plan = self.random.sample(self.steps, len(self.steps)) + first_pass
         self.rolls: list[list[str]] = []
         self.signed: set[tuple[str, int]] = set()
         self.issued: set[int] = set()
@@ -132,13 +134,16 @@ class PeopleMachine(CheckedSigners):
         return super().require(use_case, actor, **kw)
 
     def run_worker(self) -> None:
+        self.settle_endings()
+        self.check()
+
+    def settle_endings(self) -> None:
         query = sa.select(Job).where(Job.kind == ACCESS_ENDED_JOB, Job.id > self.last_job_id).order_by(Job.id)
         for job in db.fetch(lambda session: session.scalars(query).all()):
             db.run(endings.settle_queued_ending, system_actor(self.now), job.payload)
             self.last_job_id = job.id
         print("the worker runs")
         self.model.run_worker()
-        self.check()
 
     # --- People ---
 
@@ -184,7 +189,7 @@ class PeopleMachine(CheckedSigners):
         name = self.pick(self.model.companies)
         if known := self.model.list_people(name):
             old, passes = self.pick(known), self.toss()
-            new = self.pick_other({old, *self.model.companies[name].listed})
+            new = self.pick_other({old, self.model.get_signer(name), *self.model.companies[name].listed})
             self.change_on_page(changes.correct_person, name, old, passes, person=to_person(new))
             self.model.correct(name, old, new)
             self.model.pass_on(name, old, new if passes else "")
@@ -386,9 +391,12 @@ class PeopleMachine(CheckedSigners):
         self.issued.add(case)
         self.model.drafts.pop(view.letter_id, None)
         self.read_mail()
+        self.check_downloads(case)
+        return True
+
+    def check_downloads(self, case: int) -> None:
         for place in self.model.find_readers(case=case):
             assert bool(self.list_held("download", place)) == ((place.company, case) in self.signed), place
-        return True
 
     @step
     def sign(self) -> None:

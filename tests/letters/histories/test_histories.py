@@ -12,8 +12,9 @@ from portal.hooks import install_preflight
 from portal.notifications import mailer
 from tests.application.small_app import small_app
 from tests.conftest import ON_POSTGRES, copy_app_keys
+from tests.letters.histories.accounts_machine import AccountsMachine
 from tests.letters.histories.machine import LetterMachine
-from tests.letters.histories.people_machine import STEPS, PeopleMachine
+from tests.letters.histories.people_machine import PeopleMachine
 from tests.letters.histories.world import make_world
 from tests.letters.world import open_test_installation
 from tests.support.scenarios.office import restore_office
@@ -27,7 +28,7 @@ PEOPLE_HISTORIES = int(os.environ.get("RENSHO_HISTORIES", "60" if SOAK else "1")
 FIRST_SEED = int(os.environ.get("RENSHO_HISTORIES_SEED", "0"))
 RULES_PER_HISTORY = 12
 IS_THOROUGH = SOAK or "RENSHO_HISTORIES" in os.environ
-PEOPLE_STEPS = len(STEPS) * (2 if IS_THOROUGH else 1)
+PEOPLE_PASSES = 2 if IS_THOROUGH else 1
 HISTORIES_PER_SEED = 6
 """With ten or more, Hypothesis starts with short histories and then mostly varies those that it has."""
 
@@ -67,15 +68,15 @@ def run_histories(
     assert counts["histories with a letter"] >= counts["histories"] / 2
 
 
-def run_people_histories(database, folder, histories: int) -> None:
+def run_people_histories(database, folder, histories: int, machine=PeopleMachine) -> None:
     """Add an application for the pages. Its mailer is not used, because it has a log key of its own."""
     default_mailer = mailer.get_mailer()
     copy_app_keys(folder / "app")
     with small_app(folder / "app", database) as app:
         mailer.configure_mailer(default_mailer)
         app.test_client_class = FlaskClient  # The soak would otherwise validate the same page at each step.
-        rules = type("Machine", (PeopleMachine,), {"app": app, "check_interval": 1 if IS_THOROUGH else 8})
-        run_histories(database, folder, histories, rules, restore_office, PEOPLE_STEPS)
+        rules = type("Machine", (machine,), {"app": app, "check_interval": 1 if IS_THOROUGH else 8})
+        run_histories(database, folder, histories, rules, restore_office, len(machine.steps) * PEOPLE_PASSES)
 
 
 def test_random_campaigns_never_get_stuck_or_disclose_withheld_data(sqlite_database, tmp_path):
@@ -96,3 +97,13 @@ def test_each_address_has_exactly_the_access_that_the_model_gives(sqlite_databas
 @ON_POSTGRES
 def test_each_address_has_exactly_the_access_that_the_model_gives_on_postgresql(database, tmp_path):
     run_people_histories(database, tmp_path, PEOPLE_HISTORIES // 5)
+
+
+def test_each_account_signs_exactly_what_the_model_allows_at_strict(sqlite_database, tmp_path):
+    run_people_histories(sqlite_database, tmp_path, PEOPLE_HISTORIES, AccountsMachine)
+
+
+@pytest.mark.soak
+@ON_POSTGRES
+def test_each_account_signs_exactly_what_the_model_allows_at_strict_on_postgresql(database, tmp_path):
+    run_people_histories(database, tmp_path, PEOPLE_HISTORIES // 5, AccountsMachine)
