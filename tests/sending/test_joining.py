@@ -205,7 +205,7 @@ def test_new_address_is_corrected_only_if_staff_say_so(app, office, acme, is_sam
         assert (member.contact_name, member.contact_title) == ("Jane Smyth", "Counsel")
     assert member.contact_email == (address if is_same_person else JANE)
     assert len(db.read(list_people, office.staff, member_id=acme)) == (1 if is_same_person else 2)
-    assert ("Check your details" in app.test_client().get(f"/invitation/{token}").text) is not is_same_person
+    assert "Check your details" not in app.test_client().get(f"/invitation/{token}").text
 
 
 @pytest.mark.variation
