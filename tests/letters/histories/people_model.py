@@ -130,10 +130,8 @@ class PeopleModel:
         self.drafts[key] = Draft(rows, case)
 
     def send(self, name: str, case: int, signer: str, copies: bool) -> None:
-        """Send a letter or a revision. Only a company that has no signer gets one by this."""
+        """Send a letter or a revision. A case's new signer becomes the company's only if it has none."""
         company = self.companies[name]
-        if not company.signer:
-            company.appoint(signer)
         self._close_vacancies(name, case)
         if not self.find(company=name, case=case, address=signer, role=SIGNER):
             self.change_signer(name, case, signer, keep_copied=False)
