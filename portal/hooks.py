@@ -26,7 +26,7 @@ from portal.core.actor import (
 from portal.core.assurance import Assurance
 from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import msg
-from portal.core.permissions import TWO_FACTOR_ROLES, Permission
+from portal.core.permissions import TWO_FACTOR_ROLES, Permission, Role
 from portal.correspondence import letter_email
 from portal.correspondence.escalation.mandates import list_mandating_members
 from portal.correspondence.visibility import is_delivered
@@ -53,6 +53,7 @@ from portal.ops.settings import service as stored_settings
 from portal.privacy.purge import read_retention_period
 from portal.signoffs.receipts.checkpoint import build_checkpoint_context
 from portal.signoffs.requests import codes, failed_emails, scope
+from portal.signoffs.requests.former_signers import get_case_roles
 from portal.signoffs.requests.grants import GrantedRole
 from portal.signoffs.requests.link_holders import find_link_holders, find_signer_to_ask
 from portal.signoffs.requests.removed_users import revoke_user_requests
@@ -115,10 +116,7 @@ def _find_user(session: Session, act: Actor, token: str) -> SignedInUser | None:
         seat, seats = None, 0
     else:
         return None  # Outside its requests, a code session is anonymous.
-    has_left = seat is not None and seat.has_left
-    is_in_scope = not has_left or (
-        has_request_context() and scope.is_open_after_leaving(request.endpoint or "")
-    )
+    roles = _get_roles_at_url(session, seat, view) if seat else frozenset()
     association = None if view.is_strong else members.find_association(session, act)
     return SignedInUser(
         token=token,
@@ -130,8 +128,9 @@ def _find_user(session: Session, act: Actor, token: str) -> SignedInUser | None:
         seat_id=seat.id if seat else None,
         member_id=seat.member_id if seat else None,
         member_names=seat.member_names if seat else None,
-        roles=seat.roles if seat and is_in_scope else frozenset(),
-        has_former_seat=has_left,
+        roles=roles,
+        has_former_seat=seat is not None and seat.has_left,
+        is_replaced=seat is not None and not seat.has_left and roles != seat.roles,
         factors=view.factors,
         authority=seat.authority if seat else "",
         seats=seats,
@@ -140,6 +139,21 @@ def _find_user(session: Session, act: Actor, token: str) -> SignedInUser | None:
         timezone=view.timezone,
         appearance=view.appearance,
     )
+
+
+def _get_roles_at_url(
+    session: Session, seat: members.SeatView, view: identity.SessionView
+) -> frozenset[Role]:
+    """Return the seat's roles, without those that a former member or a replaced signer has lost here."""
+    endpoint, arguments = (request.endpoint, request.view_args) if has_request_context() else (None, None)
+    if seat.has_left and not scope.is_open_after_leaving(endpoint or ""):
+        return frozenset()
+    if seat.awaits_removal and endpoint in {"desk.search", "desk.suggest"}:  # These read every case.
+        return frozenset()
+    # A session that lacks its second factor keeps the Signer role, which is what makes pages ask for one.
+    can_differ = seat.awaits_removal or (Role.signatory in seat.roles and view.is_strong)
+    campaign_id = scope.find_campaign_id(session, arguments or {}) if can_differ else None
+    return get_case_roles(session, seat, campaign_id) if campaign_id else seat.roles
 
 
 def _build_requested_user(token: str, view: identity.SessionView, granted: GrantedRole) -> SignedInUser:

@@ -27,6 +27,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.answers.company_names import find_name_to_confirm
 from portal.signoffs.answers.participation import list_own_stages
 from portal.signoffs.requests.case import load_cases_together
+from portal.signoffs.requests.former_signers import get_case_roles
 from portal.signoffs.requests.stage import Stage, find_circulation
 from portal.signoffs.rounds.frame import get_campaign_assurance
 from portal.works import service as works
@@ -67,7 +68,7 @@ def list_member_letters(session: Session, act: Actor, signers: Iterable[Actor]) 
     """
     by_request = [(signer, signer.grant.campaign_id) for signer in signers if signer.grant]
     own_cases = {view.id: view for view in campaigns.list_campaigns(session, act)} if act.roles else {}
-    by_seat = [(act, campaign_id) for campaign_id in own_cases]
+    by_seat = _list_seat_cases(session, act, own_cases)
     cases = by_seat + by_request if act.may(Permission.signoff_place) else by_request + by_seat
     campaign_ids = sorted({campaign_id for _reader, campaign_id in cases})
     load_cases_together(session, own_cases)
@@ -86,6 +87,17 @@ def list_member_letters(session: Session, act: Actor, signers: Iterable[Actor]) 
         if not stages and reader.grant is None and not reader.has_left:
             rows[reader.member_id, campaign_id] = _build_case_row(session, reader, own_cases[campaign_id])
     return sorted(rows.values(), key=lambda row: row.started_at, reverse=True)
+
+
+def _list_seat_cases(session: Session, act: Actor, campaign_ids: Iterable[str]) -> list[tuple[Actor, str]]:
+    """Pair each case that the actor's seat can open with the actor as it is in that case."""
+    seats = members.list_person_seats(session, act.person_id or "") if act.roles else ()
+    seat = next((seat for seat in seats if seat.member_id == act.member_id), None)
+    return [
+        (replace(act, roles=roles), campaign_id)
+        for campaign_id in campaign_ids
+        if (roles := get_case_roles(session, seat, campaign_id) if seat else act.roles)
+    ]
 
 
 def find_current_stage(session: Session, act: Actor, campaign_id: str) -> Stage | None:

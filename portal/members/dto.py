@@ -200,6 +200,8 @@ class SeatView:
     """Whether the company has left the association. No role but Signer is then in effect."""
     is_replaced: bool = False
     """Whether staff replaced this signer, who can answer only in the cases whose requests they hold."""
+    awaits_removal: bool = False
+    """Whether staff also chose to remove the seat, which remains only for those cases."""
 
     @property
     def unverified(self) -> bool:

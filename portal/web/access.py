@@ -145,6 +145,8 @@ def _respond_to_superseded_token() -> ResponseReturnValue:
 def _build_access_error() -> PortalError:
     """Return `Forbidden`, or `NotFound` if the actor may not know that the object exists."""
     act = current_actor()
+    if get_signed_in_user().is_replaced:
+        return Forbidden(msg("You are no longer this company’s designated signer."))
     return Forbidden() if act.is_staff or get_hooks().can_see(act, request.view_args or {}) else NotFound()
 
 

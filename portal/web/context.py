@@ -86,6 +86,8 @@ class SignedInUser(UserMixin):  # type: ignore[misc]  # flask-login ships no typ
     """Set if a signature request gives the roles. ``seat_id`` is then the request's id."""
     has_former_seat: bool = False
     """Whether the seat's company has left the association."""
+    is_replaced: bool = False
+    """Whether the seat has fewer roles on this page, because staff replaced its user as the signer."""
 
     @property
     def is_code_session(self) -> bool:

@@ -24,11 +24,11 @@ from tests.signoffs.requests.conftest import draft
 from tests.signoffs.requests.helpers import (
     EMAIL,
     PASSWORD,
-    anonymous_actor,
     create_account,
     latest_token,
     manage,
     open_vote,
+    proven_invitee,
     send_request,
 )
 from tests.support.queued_mail import list_mail
@@ -223,7 +223,7 @@ def closed(draft, kana):
 def test_confirmed_successor_can_enrol_when_no_letter_is_open(app, closed, page):
     replace_signer(app, closed, page)
     assert "Set up your account" in app.test_client().get(f"/sign/{latest_token()}").text
-    db.run(members.accept_invitation, anonymous_actor(), token=latest_token(), password=PASSWORD)
+    db.run(members.accept_invitation, proven_invitee(latest_token()), token=latest_token(), password=PASSWORD)
     assert entries(closed)[RIN.email].seat.roles == {Role.signatory}
 
 

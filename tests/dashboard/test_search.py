@@ -166,7 +166,6 @@ def create_search_data() -> SearchData:
             state="sealed",
         )
 
-    db.run(insert_rows, scenario.staff)
     for act, word in ((mine, OWN), (other, CANARY)):
         target = {"campaign_id": scenario.campaign_id, "member_id": act.member_id}
         work_rows = [
@@ -180,6 +179,7 @@ def create_search_data() -> SearchData:
         ]
         db.run(works.replace_rows, act, **target, rows=work_rows)
         db.run(works.submit_list, act, **target, consent="public")
+    db.run(insert_rows, scenario.staff)
     return SearchData(
         scenario.staff, mine, other, scenario.campaign_id, ids["hidden"], ids["letter"], ids["issue"]
     )

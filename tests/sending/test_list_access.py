@@ -24,14 +24,14 @@ def test_colleague_cannot_change_a_signed_list_through_another_letter_of_the_cas
     letter.letter = db.run(create_follow_up_letter, letter.staff, letter_id=first.letter_id, text=text)
     works_page = f"/rounds/{letter.send(copy_colleagues=True).id}/works"
     omar = Visitor(app, OMAR).start_session()
-    assert omar.open(works_page).status == 200
+    assert omar.open(works_page).path == works_page
     jane.open(f"/rounds/{first.id}/sign").press(
         "Approve and sign", title="Counsel", works_titles="Paper Moon"
     )
     assert "Thank you" in jane.text
-    assert omar.open(works_page).status == 403
+    assert "only its signer can change" in omar.open(works_page).text
     db.run(close_round, letter.staff, round_id=first.id)
-    assert omar.open(works_page).status == 403
+    assert "only its signer can change" in omar.open(works_page).text
 
 
 def test_removing_the_signer_ends_the_request_for_the_list(app, letter):

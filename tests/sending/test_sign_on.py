@@ -19,7 +19,6 @@ from portal.privacy.purge import has_expired_data, purge_expired_data
 from portal.sending.sign_on import requests, review
 from portal.sending.sign_on.review import accept_requests
 from portal.signoffs.answers.history import get_last_consents
-from portal.signoffs.requests import codes
 from portal.signoffs.rounds import closing
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.lifecycle import expects_supporters
@@ -151,7 +150,7 @@ def test_wrong_codes_are_rejected_and_counted_towards_rate_limit(visitor, office
 
 
 def test_request_accepts_no_code_after_too_many_wrong_ones(visitor, monkeypatch):
-    monkeypatch.setattr(codes, "MAX_WRONG_CODES", 1)
+    monkeypatch.setattr("portal.identity.login.emailed_codes.MAX_WRONG_CODES", 1)
     visitor.ask()
     visitor.submit(422, email_code="wrong")
     visitor.confirm(422)

@@ -75,10 +75,11 @@ def invite_unless_seated(
 
     The checks are those of `invite_person`. *about* replaces its step-up binding. Raises `Conflict` if the
     person has a seat there without the role, because adding a binding role takes a verified claim.
+    A seat from `invite_viewer` is no obstacle, since it only replaces an emailed code.
     """
     person = identity.find_person(session, invitee.email)
     for seat in list_person_seats(session, person.id) if person else ():
-        if seat.member_id != invitee.member_id:
+        if seat.member_id != invitee.member_id or (act.is_staff and _was_invited_as_viewer(session, seat)):
             continue
         if seat.roles & {role, Role.signatory}:
             return None
@@ -103,6 +104,17 @@ def invite_unless_seated(
     require_permission(act, Permission.invitation_send, member_id=invitee.member_id, about=binding)
     check_roles(act, invitee.member_id, [role], for_self=person is not None and person.id == act.person_id)
     return _invite(session, act, invitee, role, keep)
+
+
+def _was_invited_as_viewer(session: Session, seat: SeatView) -> bool:
+    """Return True if the seat has only the role that a letter's link gave it at Standard assurance."""
+    query = sa.select(Invitation.roles).filter_by(
+        member_id=seat.member_id,
+        email_key=address_key(seat.email),
+        state=InvitationState.accepted,
+        in_letter_link=True,
+    )
+    return seat.granted == {Role.viewer} and [Role.viewer.value] in session.scalars(query).all()
 
 
 def invite_viewer(session: Session, act: Actor, invitee: Invitee, *, keep: Collection[str] = ()) -> str:

@@ -132,6 +132,7 @@ def _build_views(session: Session, rows: Iterable[Any]) -> tuple[SeatView, ...]:
                 row.print_position,
                 has_left,
                 row.is_replaced,
+                row.is_replaced and row.awaits_removal,
             )
         )
     return tuple(views)

@@ -2,7 +2,7 @@
 
 A form's ``earlier`` field names the company's earlier consents that its page took into account: their digest,
 or `UNSEEN` for a link without a code, which shows neither those nor the works list, a declared job title,
-another person's name to print or the sentence that features the company.
+a colleague's prepared answer, another person's name to print or the sentence that features the company.
 """
 
 from __future__ import annotations
@@ -39,9 +39,10 @@ from portal.signoffs.answers.history import (
     get_last_printed_person,
     list_round_signoffs,
 )
+from portal.signoffs.answers.preparation import PreparedAnswerView
 from portal.signoffs.answers.recording import is_answer_recorded
 from portal.signoffs.answers.service import submit_signoff
-from portal.signoffs.answers.signing_page import may_have_signed
+from portal.signoffs.answers.signing_page import find_waiting_answer, may_have_signed
 from portal.signoffs.disclosure.notices import mentions_offered_title
 from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.models import APPROVALS, Round
@@ -189,7 +190,7 @@ def _needs_confirmation(
         return True
     if earlier != UNSEEN:
         return False
-    if is_outdated_suggestion(session, act, title):
+    if is_outdated_suggestion(session, act, title) or find_overruled_answer(session, view, member_id, answer):
         return True
     if _has_unseen_details(session, act, view, member_id, title, answer) or _would_be_featured(
         session, view, member_id, answer
@@ -199,6 +200,16 @@ def _needs_confirmation(
         return True
     submission = preconditions.get_current_submission(session, view.campaign_id, member_id)
     return not (title or act.authority) or (submission.id is not None and not answer["shown"].submission)
+
+
+def find_overruled_answer(
+    session: Session, view: RoundView, member_id: str, answer: Mapping[str, Any]
+) -> PreparedAnswerView | None:
+    """Return the waiting prepared answer, if the approval *answer* decides differently or allows more."""
+    if (prepared := find_waiting_answer(session, view, member_id)) is None:
+        return None
+    allows_more = narrow_consents(answer["consents"], prepared.content["consents"]) != answer["consents"]
+    return prepared if allows_more or prepared.content["decision"] != answer["decision"] else None
 
 
 def _would_be_featured(session: Session, view: RoundView, member_id: str, answer: Mapping[str, Any]) -> bool:

@@ -32,6 +32,7 @@ from portal.signoffs.answers.history import (
     get_last_latin_name,
     get_last_printed_person,
     get_recorded_job_title,
+    list_round_signoffs,
 )
 from portal.signoffs.answers.preparation import (
     PreparedAnswerView,
@@ -368,6 +369,14 @@ class SignoffPageContext:
     last_consents: Mapping[str, Any] | None = None
 
 
+def find_waiting_answer(session: Session, view: RoundView, member_id: str) -> PreparedAnswerView | None:
+    """Return the member's last prepared answer, unless the member has answered since. No access check."""
+    prepared = get_latest_prepared_answer(session, view.id, member_id)
+    if prepared and any(given.at > prepared.at for given in list_round_signoffs(session, view, member_id)):
+        return None
+    return prepared
+
+
 def build_signoff_page_context(
     session: Session,
     act: Actor,
@@ -382,7 +391,7 @@ def build_signoff_page_context(
     A prepared answer whose digests differ from *shown* is ignored, so that nobody is prompted to sign it. The
     caller must check access.
     """
-    prepared = get_latest_prepared_answer(session, view.id, member_id)
+    prepared = find_waiting_answer(session, view, member_id)
     if prepared is not None and not prepared.matches_digests(shown):
         prepared = None
     needs_two_people = requires_two_people(session, act)

@@ -11,6 +11,7 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import Forbidden
 from portal.core.i18n.messages import msg
+from portal.core.permissions import Role
 from portal.drafting.service import load_letter
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
@@ -21,7 +22,7 @@ from portal.members.member_merge import list_company_ids
 from portal.members.people import replacement
 from portal.members.people.appointments import is_former_signer
 from portal.signoffs.models import Round
-from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_case
+from portal.signoffs.requests.models import CASE_ID, IS_CURRENT, SignatureRequest
 
 
 def require_not_replaced(session: Session, act: Actor, campaign_id: str) -> None:
@@ -32,20 +33,30 @@ def require_not_replaced(session: Session, act: Actor, campaign_id: str) -> None
     """
     if act.member_id is None or act.grant is not None:
         return
-    rows = _list_case_requests(session, list_company_ids(session, act.member_id), campaign_id)
     for seat in members.list_person_seats(session, act.person_id or ""):
-        if seat.member_id == act.member_id and _is_shut_out(session, seat, rows):
+        if seat.member_id == act.member_id and _is_shut_out(session, seat, campaign_id):
             raise Forbidden(
                 msg("You are no longer your company’s signer for this letter. Contact the association.")
             )
 
 
-def _is_shut_out(session: Session, seat: SeatView, rows: Sequence[SignatureRequest]) -> bool:
-    if seat.is_replaced:
-        return not _has_current(session, _filter_kept_requests(session, rows, seat))
-    own = filter_own_requests(rows, seat)
-    has_successor = bool(own) and any(row.sent_by_staff and row.id > own[-1].id for row in rows)
-    return has_successor and not _has_current(session, own)
+def get_case_roles(session: Session, seat: SeatView, campaign_id: str) -> frozenset[Role]:
+    """Return a seat's roles in one case, so that pages offer nothing that `require_not_replaced` refuses.
+
+    An account that staff chose to remove has none outside the cases for which it remains.
+    """
+    if not (seat.is_replaced or Role.signatory in seat.roles) or not _is_shut_out(session, seat, campaign_id):
+        return seat.roles
+    return frozenset() if seat.awaits_removal else (seat.roles - {Role.signatory}) or frozenset({Role.viewer})
+
+
+def _is_shut_out(session: Session, seat: SeatView, campaign_id: str) -> bool:
+    requests = _query_requests(session, list_company_ids(session, seat.member_id or ""))
+    rows = [row for row in requests if row.campaign_id == campaign_id]
+    own = _filter_kept_requests(session, rows, seat) if seat.is_replaced else filter_own_requests(rows, seat)
+    if any(row.is_current for row in rows if row in own):
+        return False
+    return seat.is_replaced or (bool(own) and any(row.sent_by_staff and row.id > own[-1].id for row in rows))
 
 
 def _filter_kept_requests(
@@ -92,9 +103,12 @@ def remove_replaced_user(session: Session, act: Actor, old: SignatureRequest, ne
             signers.end_requested_seat(session, act, seat, old.email_key)
 
 
-@db.prepared_objects
-def _list_case_requests(member_ids: tuple[str, ...], campaign_id: str) -> sa.Select[SignatureRequest]:
-    return _select_requests(member_ids).where(is_for_case(campaign_id))
+@db.prepared_query
+def _query_requests(member_ids: tuple[str, ...]) -> sa.Executable:
+    """Select the requests of every case, so that a list of letters needs one statement."""
+    return _select_requests(member_ids).with_only_columns(
+        SignatureRequest.__table__, CASE_ID.label("campaign_id"), IS_CURRENT.label("is_current")
+    )
 
 
 def _select_requests(member_ids: tuple[str, ...]) -> sa.Select[SignatureRequest]:

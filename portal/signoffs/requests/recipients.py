@@ -50,8 +50,7 @@ class RequestedSigner(LinkRecipient):
 def _list_enrolling(session: Session, act: Actor, request_ids: Sequence[str]) -> list[SignatureRequest]:
     """Return the requests whose pending invitation a notice from the association should open.
 
-    The letter must still be open. Later emails, such as the issued letter, are likely to be forwarded, which
-    would give away the account.
+    The letter must still be open. Later emails, such as the issued letter, ask for no answer.
     """
     if not request_ids or not act.is_staff:
         return []
@@ -72,7 +71,8 @@ def list_round_recipients(
 
     A requested signer counts as a signatory, and has the request's id in place of a seat's. So has a copied
     colleague, who is included only *with_copies*. A former member is left out unless it has answered.
-    A user with no role in effect is left out, because they cannot open the letter.
+    A user with no role in effect is left out, because they cannot open the letter. One whose seat awaits
+    removal is included only through their request.
     """
     unique_ids = set(member_ids)
     if roles and Role.signatory not in roles:
@@ -88,6 +88,7 @@ def list_round_recipients(
         member_id: tuple(
             members.Recipient(seat.id, seat.email, seat.language, seat.person_name, seat.member_names or {})
             for seat in seats
+            if not seat.awaits_removal
         )
         for member_id, seats in members.get_active_seats_by_member(
             session, may_have_seats, *(roles or Role)

@@ -27,6 +27,7 @@ from portal.signoffs.answers.confirmation import (
     UNSEEN,
     ConfirmationRequiredError,
     digest_earlier,
+    find_overruled_answer,
     submit_answer,
 )
 from portal.signoffs.answers.entry import (
@@ -223,7 +224,10 @@ def _render_confirmation(page: SigningPage, form: SignoffForm) -> ResponseReturn
     _prepare_form(page, form)
     form.earlier.data = digest_earlier(previous)  # Only now: `_prepare_form` fills in what was unseen.
     unsent_answers.save_answer(page, form)  # "View list" opens a tab that leads back to the signing page.
-    return render_template("signoffs/sign_confirm.html", page=page, form=form, narrowed=narrowed)
+    overruled = db.fetch(find_overruled_answer, page.round, page.line.member_id, form.answer())
+    return render_template(
+        "signoffs/sign_confirm.html", page=page, form=form, narrowed=narrowed, overruled=overruled
+    )
 
 
 @apply_posted_language()

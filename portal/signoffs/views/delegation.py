@@ -12,15 +12,17 @@ from portal.core.assurance import Assurance
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.identity.service import is_covered_by_sso
 from portal.members.member_merge import get_company_id
 from portal.members.people.signers import find_company_signer
 from portal.signoffs.answers import participation
 from portal.signoffs.forms.links import ColleagueForm
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.copies import list_successors
+from portal.signoffs.requests.links import needs_second_factor
 from portal.signoffs.views.base import bp
 from portal.web.access import route
-from portal.web.context import current_actor
+from portal.web.context import current_actor, get_signed_in_user
 from portal.web.responses import flash_and_redirect
 
 
@@ -86,5 +88,7 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
         sent=new_request,
         usual=db.fetch(find_company_signer, db.fetch(get_company_id, member_id)),
         has_people=bool(people),
+        needs_account=db.fetch(needs_second_factor, stage)
+        or db.fetch(is_covered_by_sso, member_id=member_id, email=get_signed_in_user().email),
     )
     return page, form.status_code

@@ -25,10 +25,10 @@ from tests.letters.register.issued import issue_open_vote
 from tests.signoffs.requests.helpers import (
     EMAIL,
     PASSWORD,
-    anonymous_actor,
     latest_token,
     manage,
     open_vote,
+    proven_invitee,
     read_secret,
     send_request,
 )
@@ -63,12 +63,12 @@ def remove_after_address_change(vote, seat):
 def hand_to_successor(vote, seat):
     db.run(hand_over, vote.staff, seat_id=seat.id, email="successor@company.example", name="Nao Oda")
     token = read_secret("invitation")["path"].rpartition("/")[2]
-    return db.run(members.accept_invitation, anonymous_actor(), token=token, password=PASSWORD).person_id
+    return db.run(members.accept_invitation, proven_invitee(token), token=token, password=PASSWORD).person_id
 
 
 def enrol(vote):
     token = send_request(vote)
-    return db.run(members.accept_invitation, anonymous_actor(), token=token, password=PASSWORD).person_id
+    return db.run(members.accept_invitation, proven_invitee(token), token=token, password=PASSWORD).person_id
 
 
 @pytest.mark.parametrize("assurance", ["standard", "strict"])

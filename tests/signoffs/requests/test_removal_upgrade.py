@@ -19,7 +19,7 @@ from portal.signoffs.requests import dispatch
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest
 from tests.letters.register.issued import SILENT, issue_letter
-from tests.signoffs.requests.helpers import PASSWORD, anonymous_actor, open_vote, send_request
+from tests.signoffs.requests.helpers import PASSWORD, anonymous_actor, open_vote, proven_invitee, send_request
 from tests.signoffs.scenario import start_of_minute
 from tests.support.scenario_snapshots import run_or_restore
 
@@ -87,7 +87,7 @@ def test_upgrade_follows_a_merge_and_a_changed_address(vote):
 def test_upgrade_revokes_a_removed_signers_later_invitation_in_the_case(draft):
     vote = open_vote(draft, "strict")
     token = send_request(vote)
-    remove(db.run(members.accept_invitation, anonymous_actor(), token=token, password=PASSWORD).person_id)
+    remove(db.run(members.accept_invitation, proven_invitee(token), token=token, password=PASSWORD).person_id)
     send_request(vote)
     upgrade()
     assert select(Invitation.state) == {"accepted", "revoked"}

@@ -1,0 +1,74 @@
+"""What the pages tell and offer the users of a company whose people have accounts."""
+
+import pytest
+
+from portal.core.permissions import Role
+from tests.sending.link_visitor import JANE, letter, read_mail
+from tests.signoffs.requests.helpers import configure
+from tests.support.scenarios.ways_in import COMPANY_ACCEPT, RECORDED, acme
+
+__all__ = ["acme", "letter"]  # fixtures
+
+RIN = "rin@acme.example"
+
+
+def change_signer(acme, **choices):
+    staff = acme.browse_as_staff().open(f"/rounds/{acme.round.id}/signers/{acme.id}")
+    assert "Request sent" in staff.press("Send request", name="Rin Oda", email=RIN, **choices).text
+    rin = acme.browse_as(RIN)
+    return rin.open(rin.link)
+
+
+def test_signer_who_was_replaced_for_one_letter_is_offered_no_answer(acme):
+    jane = acme.invite(JANE, Role.signatory).choose_password()
+    acme.send()
+    path = f"/rounds/{acme.round.id}/sign"
+    jane.open(path)
+    change_signer(acme, future_letters=[])
+    assert "You are no longer" in jane.post(f"{acme.works_path}/rows/new", title="Paper Moon").text
+    assert "Rin Oda was asked to sign" in jane.open(path).text
+    assert not jane.has_field("naming")
+    assert "Review and sign" not in jane.open("/").text
+
+
+def test_account_that_awaits_removal_reaches_only_the_letter_that_it_holds(acme):
+    jane = acme.invite(JANE, Role.signatory).choose_password()
+    acme.send()
+    held = acme.round
+    acme.send_next_letter(f"ACME, Jane Smith, {JANE}")
+    rin, mail = change_signer(acme, cases=[]), read_mail(JANE)
+    for path in (rin.sign().path, f"/rounds/{acme.round.id}/sign", acme.works_path, "/search?q=moon"):
+        assert jane.open(path).status == 403
+    assert read_mail(JANE) == mail
+    assert jane.open("/").follow("Review and sign").path == f"/rounds/{held.id}/sign"
+    assert RECORDED in jane.approve().text
+    assert len(read_mail(JANE)) == len(mail) + 1
+
+
+@pytest.mark.parametrize("naming", ["unnamed", pytest.param("public", marks=pytest.mark.variation)])
+def test_signer_sees_a_narrower_prepared_answer_once(acme, naming):
+    kai = acme.invite("kai@acme.example", Role.contributor, "Kai Sato").choose_password()
+    acme.send()
+    kai.open(f"/rounds/{acme.round.id}/sign").press("Send to signer", naming=naming)
+    jane = acme.browse_as()
+    jane.open(jane.link).sign()
+    if naming == "unnamed":
+        assert "Kai Sato prepared a different answer" in jane.text
+        jane.press("Sign with these details")
+    assert RECORDED in jane.text
+    assert "prepared this answer" not in jane.open(jane.link).text
+
+
+@pytest.mark.variation
+def test_user_of_single_sign_on_is_told_what_needs_an_invitation(acme):
+    acme.add_provider()
+    acme.send()
+    jane = acme.browse_as()
+    jane.open(jane.link).follow("Set up your account").follow(COMPANY_ACCEPT)
+    assert "must already have an account" in jane.press("Ask someone else to sign").text
+    configure(assurance="strict")
+    acme.send_next_letter(f"ACME, Jane Smith, {JANE}")
+    assert "accept its invitation" in jane.open(f"/rounds/{acme.round.id}/sign").text
+    assert "has no signer" not in jane.text
+    jane.open(jane.link).follow("Continue").press("Accept invitation").pass_second_step()
+    assert RECORDED in jane.approve().text
