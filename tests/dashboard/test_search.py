@@ -152,7 +152,6 @@ def create_search_data() -> SearchData:
             revision_id=revision["id"],
             frame=frame,
         )
-        insert(session, "roll_entry", round_id=ids["round"], member_id=other_id)
         insert(
             session,
             "letter_issue",
@@ -166,6 +165,7 @@ def create_search_data() -> SearchData:
             state="sealed",
         )
 
+    db.run(insert_rows, scenario.staff)
     for act, word in ((mine, OWN), (other, CANARY)):
         target = {"campaign_id": scenario.campaign_id, "member_id": act.member_id}
         work_rows = [
@@ -179,7 +179,9 @@ def create_search_data() -> SearchData:
         ]
         db.run(works.replace_rows, act, **target, rows=work_rows)
         db.run(works.submit_list, act, **target, consent="public")
-    db.run(insert_rows, scenario.staff)
+    # This comes last, because writing a list loads the company's rounds, and this one is incomplete.
+    entry = {"round_id": ids["round"], "member_id": other_id}
+    db.run(lambda session, _act: insert(session, "roll_entry", **entry), scenario.staff)
     return SearchData(
         scenario.staff, mine, other, scenario.campaign_id, ids["hidden"], ids["letter"], ids["issue"]
     )
