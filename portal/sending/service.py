@@ -126,10 +126,11 @@ def send_for_signature(
 ) -> signoffs.RoundView:
     """Publish the working copy, open a vote on it and ask each signer to sign, in one transaction.
 
-    Unknown companies become members, even if they resemble one (see `Match.similar`). The roll is the
-    signers' companies and every other participant that has someone to notify. A vote on an earlier revision
-    is cancelled. Repeating the call returns the same round. A supplement asks only the signers' companies.
-    If it has an open round, they join that on its terms.
+    Unknown companies become members, even if they resemble one (see `Match.similar`).
+
+    The roll is the signers' companies and every other participant that has someone
+    to notify. A vote on an earlier revision is cancelled. Repeating the call returns the same round.
+    A supplement asks only the signers' companies. If it has an open round, they join that on its terms.
 
     *rule* names members by `Match.key`. *note* says what changed, and is required once anyone has answered.
     *strict* raises the campaign to Strict assurance, where *about* is what the step-up proof is bound to.
@@ -137,6 +138,7 @@ def send_for_signature(
     in the campaign first. So are *issuers*, the keys of the joint issuers, which must sign besides *rule*;
     None keeps those that are marked already. See `open_round` for *accept_typed_signatories* and
     *pause_at_deadline*, and `request_signatures` for *copy_colleagues* and *appoint*.
+
     Raises `ValidationError`, `StaleDataError` if *seen* is out of date, and `Conflict` if a readiness check
     fails or the letter was already sent on other terms.
     """
@@ -277,8 +279,10 @@ def circulate_letter(
         session, act, campaign_id=campaign_id, member_ids=member_ids.values(), notify=is_strict
     )
     if not is_strict:
-        matches = review.matches
-        invitees = [_to_invitee(languages, member_ids[one.key], one.signer_with_language) for one in matches]
+        invitees = [
+            _to_invitee(languages, member_ids[match.key], match.signer_with_language)
+            for match in review.matches
+        ]
         requests.request_comments(
             session,
             act,
