@@ -1,7 +1,9 @@
-"""Mark the invitations that a letter's link opens, so that answering them needs proof of the address."""
+"""Record the letters' links that open invitations, so that answering by one needs proof of the address."""
 
 import sqlalchemy as sa
 from alembic import op
+
+from portal.db import Id
 
 revision = "0108"
 down_revision = "0107"
@@ -10,16 +12,13 @@ depends_on = None
 
 
 def upgrade() -> None:
-    op.add_column(
-        "invitation",
-        sa.Column(
-            "in_letter_link",
-            sa.Boolean,
-            nullable=False,
-            server_default=sa.false(),
-            comment="whether its token is a letter's link, which may be forwarded",
-        ),
+    op.create_table(
+        "invitation_link",
+        sa.Column("token_hash", sa.String(64), primary_key=True, comment="SHA-256 of the token"),
+        sa.Column("invitation_id", Id, sa.ForeignKey("invitation.id", ondelete="CASCADE"), nullable=False),
+        sqlite_strict=True,
     )
+    op.create_index("ix_invitation_link_invitation_id", "invitation_link", ["invitation_id"])
     op.add_column(
         "invitation",
         sa.Column(
@@ -31,7 +30,7 @@ def upgrade() -> None:
         ),
     )
     op.execute(
-        "UPDATE invitation SET in_letter_link = TRUE "
+        "INSERT INTO invitation_link (token_hash, invitation_id) SELECT token_hash, id FROM invitation "
         "WHERE token_hash IN (SELECT token_hash FROM signature_link)"
     )
     _require_revision("0108")
@@ -39,7 +38,7 @@ def upgrade() -> None:
 
 def downgrade() -> None:
     op.drop_column("invitation", "wrong_codes")
-    op.drop_column("invitation", "in_letter_link")
+    op.drop_table("invitation_link")
     _require_revision("0107")
 
 

@@ -333,6 +333,7 @@ class InvitationView:
     follows_id: str | None = None
     for_contact: bool = False
     in_letter_link: bool = False
+    """Whether the reader opened it with a letter's link, and so must prove the address."""
 
     def expired(self, at: datetime) -> bool:
         """Return whether the invitation is still pending but has expired."""

@@ -408,11 +408,6 @@ class Invitation(Base):
         default=False,
         comment="valid only while its address is the member's contact_email",
     )
-    in_letter_link: Mapped[bool] = mapped_column(
-        server_default=sa.false(),
-        default=False,
-        comment="whether its token is a letter's link, which may be forwarded",
-    )
     wrong_codes: Mapped[int] = mapped_column(
         sa.Integer,
         server_default=sa.text("0"),
@@ -423,6 +418,17 @@ class Invitation(Base):
     """Whether it is for a replaced signer. It then lasts only as long as its request, and marks the seat."""
 
     __table_args__ = (sa.Index("ix_invitation_state", "state"),)
+
+
+class InvitationLink(Base):
+    """A letter's link that also opens an invitation. It may be forwarded, so it never proves who holds it."""
+
+    __tablename__ = "invitation_link"
+
+    token_hash: Mapped[str] = mapped_column(sa.String(64), primary_key=True, comment="SHA-256 of the token")
+    invitation_id: Mapped[str] = mapped_column(
+        Id, sa.ForeignKey("invitation.id", ondelete="CASCADE"), index=True
+    )
 
 
 OFFERS_SEAT = sa.cast(Invitation.roles, sa.Text) != "[]"

@@ -20,6 +20,8 @@ from portal.dashboard import search
 from portal.dashboard.search import SearchKind
 from portal.identity import service as identity
 from portal.members import service as members
+from portal.signoffs.quorum.evaluation import parse_rule
+from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.works import service as works
 from portal.works.fields.identifiers import Identifier, IdentifierScheme
 from portal.works.fields.work import WorkRow
@@ -151,7 +153,9 @@ def create_search_data() -> SearchData:
             letter_id=ids["letter"],
             revision_id=revision["id"],
             frame=frame,
+            rule=parse_rule(NO_MINIMUM),
         )
+        insert(session, "roll_entry", round_id=ids["round"], member_id=other_id)
         insert(
             session,
             "letter_issue",
@@ -179,9 +183,6 @@ def create_search_data() -> SearchData:
         ]
         db.run(works.replace_rows, act, **target, rows=work_rows)
         db.run(works.submit_list, act, **target, consent="public")
-    # This comes last, because writing a list loads the company's rounds, and this one is incomplete.
-    entry = {"round_id": ids["round"], "member_id": other_id}
-    db.run(lambda session, _act: insert(session, "roll_entry", **entry), scenario.staff)
     return SearchData(
         scenario.staff, mine, other, scenario.campaign_id, ids["hidden"], ids["letter"], ids["issue"]
     )

@@ -2,6 +2,7 @@
 
 import pytest
 
+from portal.core.errors import Conflict
 from portal.core.permissions import Role
 from tests.sending.link_visitor import JANE, letter, read_mail
 from tests.signoffs.requests.helpers import configure
@@ -68,7 +69,18 @@ def test_user_of_single_sign_on_is_told_what_needs_an_invitation(acme):
     assert "must already have an account" in jane.press("Ask someone else to sign").text
     configure(assurance="strict")
     acme.send_next_letter(f"ACME, Jane Smith, {JANE}")
-    assert "accept its invitation" in jane.open(f"/rounds/{acme.round.id}/sign").text
-    assert "has no signer" not in jane.text
-    jane.open(jane.link).follow("Continue").press("Accept invitation").pass_second_step()
+    assert "has no signer" not in jane.open(f"/rounds/{acme.round.id}/sign").text
+    jane.press("Accept invitation").pass_second_step()
     assert RECORDED in jane.approve().text
+
+
+def test_only_the_company_admin_who_was_asked_accepts_the_signer_role(acme):
+    configure(assurance="strict")
+    jane = acme.invite(JANE, Role.manager).choose_password()
+    rin = acme.invite(RIN, Role.viewer, "Rin Oda").choose_password()
+    with pytest.raises(Conflict, match="does not have the required role"):
+        acme.send(lines=f"ACME, Rin Oda, {RIN}")
+    acme.send()
+    path = f"/rounds/{acme.round.id}/sign"
+    assert "Jane Smith was asked to sign" in rin.post(path, do="accept_invitation").text
+    assert RECORDED in jane.open(path).press("Accept invitation").approve().text

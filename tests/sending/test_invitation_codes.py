@@ -8,6 +8,7 @@ from portal.core.permissions import Role
 from portal.identity.login.emailed_codes import MAX_WRONG_CODES
 from portal.members import service as members
 from portal.signoffs.requests.service import renew_link
+from portal.signoffs.rounds.reminders import send_link
 from tests.sending.link_visitor import JANE, YAMADA, find_last, letter, read_mail
 from tests.signoffs.requests.helpers import PASSWORD, anonymous_actor, configure, create_account
 from tests.support.scenarios.ways_in import acme
@@ -73,13 +74,14 @@ def test_code_does_not_open_an_existing_account(jane):
 
 
 @pytest.mark.variation
-def test_wrong_codes_lock_the_invitation_until_a_new_link_is_sent(acme, jane):
+def test_wrong_codes_lock_the_invitation_until_staff_send_a_new_link(acme, jane):
     jane.press("Email me a code")
     for _ in range(MAX_WRONG_CODES):
         acme.wait(minutes=16)
         jane.press("Continue", email_code="wrong")
-    assert "Too many incorrect codes" in jane.press("Send a new code").text
     db.run(renew_link, anonymous_actor(), token=jane.link.removeprefix("/sign/"))
+    assert "Too many incorrect codes" in jane.press("Send a new code").text
+    db.run(send_link, acme.staff, letter_id=acme.round.letter_id, member_id=acme.id)
     assert jane.open(jane.link).follow("Set up your account").prove_address().has_field("password")
 
 
@@ -99,6 +101,14 @@ def test_codes_and_guesses_are_rate_limited(acme, jane):
 def test_invitation_that_is_sent_by_itself_needs_no_code(acme, jane):
     (invitation_id,) = acme.office.column(f"SELECT id FROM invitation WHERE email = '{JANE}'")
     db.run(members.resend_invitation, acme.staff, invitation_id=invitation_id)
+    assert accept(jane, jane.url).status == 422
     jane.open(find_last(JANE, r"/invitation/[\w-]+")).choose_password()
     acme.invite("kai@acme.example", Role.viewer).choose_password()
     assert acme.count("invitation WHERE state = 'accepted'") == 2
+
+
+def test_earlier_link_still_needs_and_takes_the_code(acme, jane):
+    first = jane.link
+    db.run(renew_link, anonymous_actor(), token=first.removeprefix("/sign/"))
+    assert accept(jane.open(first).follow("Set up your account"), jane.url).status == 422
+    assert jane.prove_address().choose_password().has_field("naming")

@@ -67,7 +67,7 @@ def test_signer_confirms_at_the_provider_after_15_minutes_and_keeps_the_answer(a
     jane.approve(works_titles="\r\n".join(f"雲の駅 第{n}巻" for n in range(200))).follow(COMPANY_SIGN_IN)
     assert "prompt=login" in jane.authorization_url
     assert (acme.count("signoff"), acme.count("works_row")) == (0, 0)
-    assert RECORDED in jane.press("Confirm and send").text
+    assert RECORDED in jane.press("Send what I entered").text
     assert acme.count("works_row") == 200
 
 
@@ -77,7 +77,7 @@ def test_provider_without_authentication_times_starts_a_new_session(acme, monkey
     monkeypatch.setattr(presets, "supports_reauthentication", lambda _issuer: can_prompt)
     jane = join(acme, max_age=None, auth_time=None)
     acme.wait(minutes=16)
-    assert RECORDED in jane.approve().follow(COMPANY_SIGN_IN).press("Confirm and send").text
+    assert RECORDED in jane.approve().follow(COMPANY_SIGN_IN).press("Send what I entered").text
     assert ("prompt=login" in jane.authorization_url) == can_prompt
 
 
@@ -89,7 +89,7 @@ def test_stored_answer_is_not_offered_to_another_user(acme, minutes, status):
     acme.wait(minutes=minutes)
     jane.approve().claims = kai.claims
     assert jane.follow(COMPANY_SIGN_IN).status == status
-    assert "Confirm and send" not in jane.text
+    assert "Send what I entered" not in jane.text
 
 
 def test_provider_alone_does_not_confirm_a_signature_at_strict(acme):

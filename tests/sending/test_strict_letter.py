@@ -18,7 +18,7 @@ from portal.sending import service as sending
 from portal.signoffs.emails import build_link_secret
 from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.recipients import list_letter_signers
-from portal.signoffs.requests.service import renew_link, request_signature
+from portal.signoffs.requests.service import request_signature
 from portal.signoffs.rounds.extension import extend_round
 from tests.sending.link_visitor import JANE, Visitor, find_last, read_mail
 from tests.sending.review_page import click, open_review, site  # noqa: F401 - a fixture
@@ -83,7 +83,7 @@ def test_extension_notice_opens_invitation_and_warns_against_forwarding(app, off
     assert "Deadline extended" in read_mail(JANE)[-1]
     assert "do not forward" in read_mail(JANE)[-1]
     assert "Accept invitation" in Visitor(app).follow("Set up your account").text
-    assert not can_enrol(first)
+    assert can_enrol(first)
 
 
 @pytest.mark.variation
@@ -138,14 +138,6 @@ def test_review_says_that_staff_declare_authority_only_at_strict(site, level):  
     assert ("you declare that each signer you invite" in page) == (level == "strict")
     assert "staff declare or verify their signing authority" in page
     assert "Signers need accounts, because" not in page
-
-
-@pytest.mark.variation
-def test_older_link_offers_a_new_one_that_enrols(app, office, vote):
-    first, client = find_token(), app.test_client()
-    db.run(renew_link, anonymous_actor(), token=first)
-    assert "Email me a new link" in client.get(f"/sign/{first}").text
-    assert can_enrol(find_token())
 
 
 @pytest.mark.variation

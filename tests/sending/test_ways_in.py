@@ -111,7 +111,7 @@ def colleague_cannot_change_a_signed_list(acme, way):
     assert RECORDED in enter(acme, way).approve(works_titles="Cloud Station\r\nPaper Moon").text
     for action in ("rows/1", "rows/1/delete", "rows/new"):
         kai.open(acme.works_path).post(
-            f"{acme.works_path}/{action}", title="Night Ferry", listing="", version=1
+            f"{acme.works_path}/{action}", title="Night Ferry", consent="", version=1
         )
         assert "ask Jane Smith" in kai.text
     assert (acme.count("works_row"), acme.count("works_list WHERE state = 'submitted'")) == (2, 1)
@@ -128,7 +128,7 @@ def signer_can_sign_an_hour_later(acme, way):
     elif way.credential == "password":
         jane.enter_password().press("Resubmit form")
     else:
-        jane.follow(COMPANY_SIGN_IN).pass_second_step().press("Confirm and send")
+        jane.follow(COMPANY_SIGN_IN).pass_second_step().press("Send what I entered")
     if way.is_strict:  # Signing in does not confirm a signature.
         jane.approve()
     assert RECORDED in jane.text

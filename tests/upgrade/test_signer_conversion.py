@@ -8,7 +8,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.members.models import Invitation, Seat
+from portal.members.models import Invitation, InvitationLink, Seat
 from portal.members.people.signers import find_company_signer
 from portal.sending.drafts import list_planned_signers
 from tests.upgrade.conftest import run_command
@@ -66,5 +66,5 @@ def test_only_invitations_that_a_letter_link_opens_need_proof_of_the_address(upg
     upgrade_after(
         insert.format("id, token_hash", "'With a letter'"), insert.format("request_id, 'own'", "'Alone'")
     )
-    marked = sa.select(Invitation.name).filter_by(in_letter_link=True)
+    marked = sa.select(Invitation.name).join(InvitationLink)
     assert db.fetch(lambda session: session.scalars(marked).all()) == ["With a letter"]

@@ -193,8 +193,8 @@ def oidc_callback(provider_id: str) -> ResponseReturnValue:
     if target := validate_local_path(result.next):
         return redirect(target, 303)
     if result.again:
-        message = msg("You have signed in again. Return to the previous page or continue from here.")
-        return flash_and_redirect(message, "identity.second_factor")
+        message = msg("You have signed in again. Close this tab and continue in the previous one.")
+        return flash_and_redirect(message, "identity.account")  # Setup would show other recovery codes.
     if result.accepted:
         return flash_and_redirect(msg("Invitation accepted."), "desk.home")
     return redirect(url_for("desk.home"), 303)

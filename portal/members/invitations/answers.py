@@ -33,8 +33,9 @@ from portal.members.invitations.revocation import describe_invitation, revoke_lo
 from portal.members.invitations.service import (
     get_invitee_name_error,
     require_current_member,
+    select_open_invitations,
 )
-from portal.members.models import INVITATION_MOVES, Invitation, InvitationState, Member
+from portal.members.models import INVITATION_MOVES, Invitation, InvitationLink, InvitationState, Member
 from portal.members.seats.service import (
     end_handed_over_seat,
     list_person_seats,
@@ -51,7 +52,10 @@ def _hash_link_token(token: str) -> str:
 
 def _get_by_hash(session: Session, hashed: str, *, lock: bool) -> Invitation:
     """Return the invitation with this hash. Unknown and superseded tokens raise the same `NotFound`."""
-    query = sa.select(Invitation).where(Invitation.token_hash == hashed)
+    link = session.get(InvitationLink, hashed)
+    query = sa.select(Invitation).where(
+        Invitation.id == link.invitation_id if link else Invitation.token_hash == hashed
+    )
     query = query.with_for_update() if lock else query
     row = session.scalars(query.execution_options(populate_existing=True)).first()
     if row is None:
@@ -64,9 +68,13 @@ def read_invitation(session: Session, _act: Actor, *, token: str) -> InvitationV
 
     Raises `NotFound` if the link is unknown or has been replaced by a newer one.
     """
-    return build_invitation_view(
-        session, _get_by_hash(session, _hash_link_token(token), lock=False), to_holder=True
-    )
+    hashed = _hash_link_token(token)
+    view = build_invitation_view(session, _get_by_hash(session, hashed, lock=False), to_holder=True)
+    return replace(view, in_letter_link=_is_letter_link(session, hashed))
+
+
+def _is_letter_link(session: Session, hashed: str) -> bool:
+    return session.get(InvitationLink, hashed) is not None
 
 
 def lock_open_invitation_by_token(session: Session, act: Actor, token: str) -> Invitation:
@@ -81,7 +89,7 @@ def lock_open_invitation(session: Session, act: Actor, hashed: str) -> Invitatio
     the address (`Actor.proven_invitation`).
     """
     row = lock_pending_invitation(session, act, hashed)
-    if row.in_letter_link and act.proven_invitation != hashed:
+    if _is_letter_link(session, hashed) and act.proven_invitation != hashed:
         invitee = identity.find_person(session, row.email)
         if invitee is None or invitee.id != act.person_id:
             raise Conflict(msg("Confirm your email address before you answer this invitation."))
@@ -128,7 +136,7 @@ def accept_invitation(
     if person is None and (problem := get_invitee_name_error(name or row.name)):
         raise ValidationError([FieldError("name", problem)])
     if person is None or act.person_id is None:
-        if row.in_letter_link and identity.is_covered_by_sso(
+        if _is_letter_link(session, hash_token(token)) and identity.is_covered_by_sso(
             session, member_id=row.member_id or "", email=row.email
         ):
             raise Conflict(msg("Accept this invitation with your company account."))
@@ -148,6 +156,22 @@ def accept_invitation(
             session, act, person_id=person.id, seat_id=seat.id, factors=[Factor(FactorKind.password, act.at)]
         )
     return AcceptedInvitation(person.id, seat.id, row.member_id, grant)
+
+
+def find_own_signer_invitation(session: Session, act: Actor) -> str | None:
+    """Return the hash of a letter's link that invites the signed-in user to sign for their company."""
+    if act.person_id is None or act.member_id is None or act.grant:
+        return None
+    email = identity.get_people(session, [act.person_id])[act.person_id].email
+    query = select_open_invitations(email, act.member_id, act.at).join(InvitationLink)
+    rows = session.execute(query.add_columns(InvitationLink.token_hash)).all()
+    return next((hashed for row, hashed in rows if Role.signatory in row.roles), None)
+
+
+def accept_own_signer_invitation(session: Session, act: Actor) -> SeatView | None:
+    """Accept the invitation that `find_own_signer_invitation` finds, if any. It needs no link."""
+    hashed = find_own_signer_invitation(session, act)
+    return grant_invited_seat(session, act, lock_open_invitation(session, act, hashed)) if hashed else None
 
 
 def grant_invited_seat(session: Session, act: Actor, row: Invitation) -> SeatView:

@@ -24,7 +24,7 @@ def send_invitation_code(session: Session, act: Actor, *, token: str, browser_to
         session, act, browser_token, row.id, digits=6, valid_for=emailed_codes.CODE_LIFETIME
     )
     names = dict(member_names(session, [row.member_id])[row.member_id]) if row.member_id else None
-    context = {"reader": row.name, "member": names, "for_sign_in": not row.in_letter_link}
+    context = {"reader": row.name, "member": names, "for_sign_in": names is None}
     emailed_codes.queue_code_email(session, act, row.email, code, context)
 
 

@@ -66,7 +66,6 @@ def build_invitation_view(
         answered_at=row.answered_at,
         follows_id=row.follows_id,
         for_contact=row.for_contact,
-        in_letter_link=row.in_letter_link,
     )
 
 

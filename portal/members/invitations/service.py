@@ -330,7 +330,7 @@ def _send_new_link(session: Session, act: Actor, row: Invitation, *, reminder: b
     """Rotate the token and queue a new email, cancelling the previous one if it is still unsent."""
     outbox.cancel_message(session, act, key=message_key(row.id, row.sendings))
     token = secrets.token_urlsafe(32)
-    row.token_hash, row.in_letter_link, row.wrong_codes = hash_token(token), False, 0
+    row.token_hash, row.wrong_codes = hash_token(token), 0
     row.sendings += 1
     session.flush()
     _queue_email(session, act, row, token, reminder=reminder)

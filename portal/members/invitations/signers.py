@@ -27,7 +27,7 @@ from portal.members.invitations.service import (
     require_current_member,
     select_open_invitations,
 )
-from portal.members.models import Invitation, InvitationState, Member, Seat
+from portal.members.models import Invitation, InvitationLink, InvitationState, Member, Seat
 from portal.members.people.appointments import is_former_signer
 from portal.members.seats.service import check_roles, end_locked_seat, list_person_seats
 
@@ -75,11 +75,11 @@ def invite_unless_seated(
 
     The checks are those of `invite_person`. *about* replaces its step-up binding. Raises `Conflict` if the
     person has a seat there without the role, because adding a binding role takes a verified claim.
-    A seat from `invite_viewer` is no obstacle, since it only replaces an emailed code.
+    `_can_be_invited` gives the exceptions, which apply only to staff.
     """
     person = identity.find_person(session, invitee.email)
     for seat in list_person_seats(session, person.id) if person else ():
-        if seat.member_id != invitee.member_id or (act.is_staff and _was_invited_as_viewer(session, seat)):
+        if seat.member_id != invitee.member_id or (act.is_staff and _can_be_invited(session, seat, role)):
             continue
         if seat.roles & {role, Role.signatory}:
             return None
@@ -106,15 +106,17 @@ def invite_unless_seated(
     return _invite(session, act, invitee, role, keep)
 
 
-def _was_invited_as_viewer(session: Session, seat: SeatView) -> bool:
-    """Return True if the seat has only the role that a letter's link gave it at Standard assurance."""
+def _can_be_invited(session: Session, seat: SeatView, role: Role) -> bool:
+    """Return True for a user without *role* who is a company admin, or whom `invite_viewer` brought in.
+
+    Any other user may have been denied the role on purpose.
+    """
+    if seat.granted != {Role.viewer}:
+        return Role.manager in seat.granted and not seat.granted & {role, Role.signatory}
     query = sa.select(Invitation.roles).filter_by(
-        member_id=seat.member_id,
-        email_key=address_key(seat.email),
-        state=InvitationState.accepted,
-        in_letter_link=True,
+        member_id=seat.member_id, email_key=address_key(seat.email), state=InvitationState.accepted
     )
-    return seat.granted == {Role.viewer} and [Role.viewer.value] in session.scalars(query).all()
+    return [Role.viewer.value] in session.scalars(query.join(InvitationLink)).all()
 
 
 def invite_viewer(session: Session, act: Actor, invitee: Invitee, *, keep: Collection[str] = ()) -> str:
@@ -214,16 +216,21 @@ def is_pending(session: Session, invitation_id: str | None) -> bool:
 
 
 def attach_token(session: Session, act: Actor, invitation_id: str | None, token: str) -> None:
-    """Make *token* the link of the invitation, if it is still pending, and restart its lifetime."""
+    """Let *token* also open the invitation, if it is still pending, and restart its lifetime."""
     if row := _find_pending(session, invitation_id, lock=True):
         row.token_hash, row.sent_at, row.expires_at = hash_token(token), act.at, act.at + INVITATION_LIFETIME
-        row.in_letter_link, row.wrong_codes = True, 0
+        session.merge(InvitationLink(token_hash=row.token_hash, invitation_id=row.id))
+        if act.is_staff:  # Whoever holds a link can renew it, which must not give them more guesses.
+            row.wrong_codes = 0
 
 
 def is_opened_by(session: Session, act: Actor, invitation_id: str | None, token: str) -> bool:
     """Return True if the invitation can still be accepted with *token*."""
     row = _find_pending(session, invitation_id, lock=False)
-    return row is not None and row.token_hash == hash_token(token) and act.at < row.expires_at
+    if row is None or act.at >= row.expires_at:
+        return False
+    link = session.get(InvitationLink, hash_token(token))
+    return link is not None and link.invitation_id == row.id
 
 
 def revoke_if_pending(session: Session, act: Actor, invitation_id: str | None) -> None:

@@ -48,11 +48,11 @@ class RequestedSigner(LinkRecipient):
 
 
 def _list_enrolling(session: Session, act: Actor, request_ids: Sequence[str]) -> list[SignatureRequest]:
-    """Return the requests whose pending invitation a notice from the association should open.
+    """Return the requests whose pending invitation a notice should open.
 
     The letter must still be open. Later emails, such as the issued letter, ask for no answer.
     """
-    if not request_ids or not act.is_staff:
+    if not request_ids:
         return []
     query = sa.select(SignatureRequest).where(
         SignatureRequest.id.in_(request_ids), SignatureRequest.invitation_id.is_not(None), IS_CURRENT

@@ -19,6 +19,8 @@ from portal.core.permissions import Permission
 from portal.drafting.service import order_languages
 from portal.drafting.text.document import Document
 from portal.members import service as members
+from portal.members.invitations.answers import accept_own_signer_invitation, find_own_signer_invitation
+from portal.members.views.base import switch_seat
 from portal.signoffs import service
 from portal.signoffs.answers import merged_entries, participation
 from portal.signoffs.answers.company_names import NAME_CHANGED_MESSAGE
@@ -90,6 +92,10 @@ def sign(round_id: str) -> ResponseReturnValue:
         return redirect(url_for("signoffs.letter", letter_id=act.grant.letter_id), 303)
     if target := validate_local_path(request.form.get("detour")):
         return keep_answer(round_id, form) or redirect(target, 303)
+    if request.form.get("do") == "accept_invitation":
+        if seat := db.run(accept_own_signer_invitation, act):
+            switch_seat(seat.id)
+        return redirect(url_for("signoffs.sign", round_id=round_id), 303)
     if form.validate_on_submit() and not wants_to_edit(form):
         return process_answer(act, round_id, form)
     page = db.read(load_signing_page, act, source=round_id)
@@ -101,6 +107,11 @@ def sign(round_id: str) -> ResponseReturnValue:
     if page.next_round_id and request.method == "POST":
         page = db.read(load_signing_page, act, source=page.next_round_id)
     return render_signing_page(page, form)
+
+
+@bp.app_template_global("is_invited_as_signer")
+def _is_invited_as_signer() -> bool:
+    return db.read(find_own_signer_invitation, current_actor()) is not None
 
 
 def _find_own_request(act: Actor, view: RoundView) -> str | None:

@@ -221,9 +221,9 @@ def test_stale_sso_session_must_reauthenticate_before_enrolling_first_factor(pag
     )
     link = unescape(re.search(r'href="(/oidc/[^"]+/again)"', page)[1])
     status, location, _ = finish_flow(pages, mina, start_flow(mina, link))
-    assert (status, location) == (303, "/account/second-factor")
+    assert (status, location) == (303, "/account")
     assert "You have signed in again" in mina.get(location)
-    assert "opens in a new tab" not in mina.get(location)
+    assert "opens in a new tab" not in mina.get("/account/second-factor")
     assert mina.set_up_second_factor() == "/"
 
 
