@@ -11,6 +11,7 @@ from flask import g, render_template, request, url_for
 from flask import session as cookie
 from flask.typing import ResponseReturnValue
 from sqlalchemy.orm import Session
+from werkzeug.exceptions import HTTPException
 
 from portal import db
 from portal.core.actor import Actor, RequestGrant, get_code_request_id, is_mailbox_session
@@ -227,16 +228,24 @@ def _list_account_requests(session: Session, user: identity.SessionView) -> list
     last = [cookie[_COOKIE_KEY]] if _COOKIE_KEY in cookie else []
     opened = list(dict.fromkeys([*last, *cookie.get(_OPENED_KEY, ())]))
     if not opened:  # After signing in again, only a resubmitted form knows its request.
-        return [key for key in request.form.getlist(SEAT_FIELD)[:1] if key != user.seat_id and key.isalnum()]
+        key = _read_form_seat() if request.endpoint in scope.ALLOWED_ENDPOINTS else ""
+        return [key] if key.isalnum() and key != user.seat_id else []
     signed_for = scope.find_member_and_letter(session, arguments)[0] if "signoff_id" in arguments else None
     company_id = get_company_id(session, signed_for) if signed_for else find_named_company(session)
-    own = [key for key in opened if key == request.form.get(SEAT_FIELD)]
+    own = [key for key in opened if key == _read_form_seat()]
     if company_id is None:
         return own or last
     seat, _count = members.seat_for_session(session, user.person_id, user.seat_id)
     if seat and seat.member_id == company_id:
         opened = last  # The seat serves the company, unless its request was in use.
     return [key for key in own or opened if companies.find_company_id(session, key) == company_id]
+
+
+def _read_form_seat() -> str:
+    """Return the seat or request that the form names. The page that refuses a body also loads the user."""
+    with suppress(HTTPException):
+        return request.form.get(SEAT_FIELD, "")
+    return ""
 
 
 def _remember_request(user: identity.SessionView, request_id: str) -> None:
