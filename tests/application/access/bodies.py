@@ -508,6 +508,7 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.delegate": {"name": "Colleague", "email": "colleague@company.example"},
     "signoffs.request_works": {"name": "Colleague", "email": "colleague@company.example"},
     "signoffs.provide_works": lambda _world: {"file": _file(_CSV, "works.csv")},
+    # Its only redirect is to a locked list. tests/signoffs/schedule/test_earlier_lists.py reuses a real one.
     "signoffs.reuse_works": {"list": "unknown"},
     "signoffs.upload_works": lambda _world: {"file": _file(_CSV, "works.csv")},
     "signoffs.withdraw": lambda _world: {"key": new_id(), "shown": "undoes"},
@@ -556,7 +557,6 @@ NEVER_ACCEPTED = (
     "identity.second_factor",
     "identity.sign_in",
     "members.officer",  # Strict forbids self-appointment: tests/members/setup covers it.
-    "signoffs.reuse_works",  # there is no earlier list; see tests/signoffs/schedule/test_earlier_lists.py
     "members.seats",  # the seat does not exist
     "members.setup",  # The installation is set up: tests/members/setup covers it.
     "sending.sign_on",  # Strict has no sign-on link. tests/sending/test_sign_on.py covers these two.
