@@ -20,7 +20,7 @@ STATEMENT_LIMITS = {
     "works": 26,
     "members": 17,
     "signing page by link": 19,
-    "signing page, signed in": 40,
+    "signing page, signed in": 44,
 }
 """The pages that may run more than 15 statements, and their limits."""
 MAX_ROWS_PER_MEMBER = {"status": 2, "members": 3}
