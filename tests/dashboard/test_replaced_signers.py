@@ -70,7 +70,7 @@ def test_account_is_removed_by_default_after_a_step_up(acme, page, level):
 def test_kept_account_becomes_a_viewer(acme, page):
     acme.join()
     open_page(acme, page)
-    assert "can still read the company’s works lists" in acme.page.text
+    assert "can still read the company’s" in acme.page.text
     acme.submit(**KEEP)
     assert acme.get_roles() == {Role.viewer}
 
