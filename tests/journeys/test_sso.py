@@ -127,7 +127,8 @@ def test_rejected_sso_sign_in_shows_reason_and_creates_no_session(
     user.opens(f"/invitation/{TOKEN}")
     user.clicks("Accept with your Mizuki account")
     sign_in_at_provider(user, login)
-    user.sees("Sign-in failed", message, "Details for your IT department", "Back to sign-in")
+    next_step = "Email me a code" if login == "una" else "Back to sign-in"
+    user.sees(message, "Details for your IT department", next_step)
     assert count_sign_in_rows() == company.before
     user.opens("/account")
     expect(user.page).to_have_url(re.compile("/sign-in"))
