@@ -175,6 +175,18 @@ def track_passage(place: PassageLocation, texts: Sequence[Sequence[Section]]) ->
     return place
 
 
+def guess_rewritten_block(
+    place: PassageLocation, old: Sequence[Section], new: Sequence[Section]
+) -> PassageLocation | None:
+    """Return the block that seems to replace one that `track_passage` lost. A user must confirm it."""
+    matches = _map_old_to_new(tuple(old), tuple(new))
+    removed, added = (
+        [other for other, _ in _iter_blocks(sections) if other[0] == place[0] and other not in matched]
+        for sections, matched in ((old, set(matches)), (new, set(matches.values())))
+    )
+    return dict(zip(removed, added, strict=True)).get(place) if len(removed) == len(added) else None
+
+
 @lru_cache(maxsize=64)
 def _map_old_to_new(
     old: tuple[Section, ...], new: tuple[Section, ...]

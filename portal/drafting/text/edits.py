@@ -18,7 +18,9 @@ from portal.drafting.text import redline
 from portal.drafting.text.alignment import PassageLocation, match_blocks
 from portal.drafting.text.blocks import HEAD_KINDS, Entry, Heading, build_sections, group_rows, number_demands
 from portal.drafting.text.document import Block, BlockKind
+from portal.drafting.text.inline import normalize_inline
 from portal.drafting.text.plain_text import ParsedText
+from portal.drafting.text.word_merge import merge_words
 
 
 class ChangeKind(StrEnum):
@@ -247,7 +249,8 @@ def diff_change(change: TextChange, passage: Block | str, language: str) -> tupl
 def rebase_change(change: TextChange, published: ParsedText, working: ParsedText) -> TextChange | None:
     """Translate *change* from the *published* text to the *working* copy, which was edited since.
 
-    Return None if the affected words or block no longer exist; a user must then resolve the conflict.
+    Return None if the affected words or block no longer exist, or a block to remove has been edited. A user
+    must then resolve the conflict.
     """
     new_places = {
         old_place: new_place
@@ -265,11 +268,20 @@ def rebase_change(change: TextChange, published: ParsedText, working: ParsedText
     if change.kind is ChangeKind.move:
         behind = relocate(change.behind) if change.behind is not None else None
         return None if behind is None else replace(change, place=place, behind=behind)
-    if change.kind is ChangeKind.reword and (change.text or change.start != change.end):
-        old, new = get_passage_source(published, change.place) or "", get_passage_source(working, place) or ""
-        span = map_range(old, new, change.start, change.end)
-        return None if span is None else replace(change, place=place, start=span[0], end=span[1])
-    return replace(change, place=place)
+    old, new = get_passage_source(published, change.place) or "", get_passage_source(working, place) or ""
+    if change.kind is ChangeKind.reword and old != new:
+        return _rebase_rewording(replace(change, place=place), old, new)
+    is_edited = change.kind is ChangeKind.remove and normalize_inline(old) != normalize_inline(new)
+    return None if is_edited else replace(change, place=place)
+
+
+def _rebase_rewording(change: TextChange, old: str, new: str) -> TextChange | None:
+    merged, fits = merge_words(old, new, _replace_ranges(old, [change]))
+    span = map_range(old, new, change.start, change.end)
+    # Keep the exact range if possible, so that a file's changes to one passage still do not overlap.
+    if fits and span and merged == new[: span[0]] + change.text + new[span[1] :]:
+        return replace(change, start=span[0], end=span[1])
+    return replace(make_rewording(change.place, new, merged), deadline=change.deadline) if fits else None
 
 
 def skip_blocks(text: ParsedText, place: PassageLocation, sources: Sequence[str]) -> PassageLocation:

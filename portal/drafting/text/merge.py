@@ -17,6 +17,7 @@ from portal.drafting.text.diff import DiffKind, diff_text
 from portal.drafting.text.document import Block, BlockKind
 from portal.drafting.text.plain_text import SourceParser
 from portal.drafting.text.redline import RedlineRow
+from portal.drafting.text.word_merge import merge_words
 
 _NUMBER: Final = re.compile(r"\A\d{1,3}[.．]\s*")
 _DEMAND: Final = "0. "
@@ -41,10 +42,11 @@ class _Edit:
     new: tuple[str, ...]
 
 
-def merge_texts(base: str, theirs: str, yours: str) -> MergeResult:
+def merge_texts(base: str, theirs: str, yours: str, *, by_word: bool = False) -> MergeResult:
     """Merge two edits of *base* and renumber the demands. In a conflict, *theirs* comes first.
 
-    Two insertions at the same position are both kept and are not reported as a conflict.
+    Two insertions at the same position are both kept and are not reported as a conflict. With *by_word*,
+    edits to one passage conflict only if they change the same words, and its two versions differ only there.
     """
     if theirs in {base, yours}:
         return MergeResult(yours)
@@ -65,13 +67,22 @@ def merge_texts(base: str, theirs: str, yours: str) -> MergeResult:
         their_side, your_side = (_apply_side(old, group, side, start, end) for side in (0, 1))
         if len({edit.side for edit in group}) == 1:
             result += _apply_side(old, group, group[0].side, start, end)
-        elif their_side == your_side:
+            continue
+        if by_word and end > start and their_side and your_side:
+            their_side, your_side = _share_edits(*map("".join, (old[start:end], their_side, your_side)))
+        if their_side == your_side:
             result += their_side
         else:
             result += their_side + your_side
             if end > start:
                 conflicts.append((_describe(their_side), _describe(your_side)))
     return MergeResult(_join_renumbered([*result, *old[position:]]), tuple(conflicts))
+
+
+def _share_edits(base: str, theirs: str, yours: str) -> tuple[list[str], list[str]]:
+    """Return each side with those of the other's edits that fit. Without a conflict, they are equal."""
+    merged, fits = merge_words(base, theirs, yours)
+    return [merged], [merged if fits else merge_words(base, yours, theirs)[0]]
 
 
 def list_changed_passages(old: str, new: str) -> tuple[RedlineRow, ...]:

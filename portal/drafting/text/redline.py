@@ -168,6 +168,11 @@ def compare_documents(old: Document, new: Document, language: str) -> tuple[Redl
     return tuple(rows)
 
 
+def compare_languages(old: Document, new: Document) -> dict[str, tuple[RedlineGroup, ...]]:
+    """Return the grouped redline of each of the new version's languages."""
+    return {code: group_redline_rows(compare_documents(old, new, code)) for code in new.languages}
+
+
 def group_redline_rows(lines: Sequence[RedlineRow]) -> tuple[RedlineGroup, ...]:
     """Group lines into changed runs, including their section headings, and unchanged runs.
 

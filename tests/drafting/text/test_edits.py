@@ -103,7 +103,8 @@ def test_change_is_rebased_onto_edited_text():
     )
     rebased = rebase_change(change, TEXT, edited)
     assert list_blocks(apply_changes(edited, [rebased]))[1] == (None, "All Members have seen four clips.")
-    assert rebase_change(change, TEXT, apply_changes(TEXT, [change])) is None  # Already applied.
+    applied = apply_changes(TEXT, [change])
+    assert apply_changes(applied, [rebase_change(change, TEXT, applied)]) == applied
     assert rebase_change(change, TEXT, apply_changes(TEXT, [TextChange(ChangeKind.remove, P1)])) is None
     move = TextChange(ChangeKind.move, P1, behind=("law", "p1"))
     assert list_blocks(apply_changes(edited, [rebase_change(move, TEXT, edited)]))[-1] == (
