@@ -8,24 +8,29 @@ const MAX_KEEPALIVE_BYTES = 60_000; // Browsers drop larger requests when the pa
 /** Start saving `form`. Call the returned function with the name and value of each field that changes. */
 export function startAutosave(form) {
   const unsaved = new Map();
+  // An imported or merged text is saved only once the user has edited it or pressed Save.
+  const unconfirmed = [...form.querySelectorAll("textarea[name^=text_]")]
+    .filter((area) => area.value.trim() !== form.elements[area.name.replace("text_", "began_")].value.trim());
   let saving = null;
   let timer;
   let isSubmitted = false;
   let isStopped = false;
 
   const fitsKeepalive = () => new Blob([...unsaved.values()]).size < MAX_KEEPALIVE_BYTES;
-  const isPending = () => !isSubmitted && (unsaved.size > 0 || saving !== null);
+  const isPending = () => !isSubmitted && (unsaved.size > 0 || unconfirmed.length > 0 || saving !== null);
 
   async function send() {
     const body = copyHiddenFields(form, (name) => !/^(began|text)_/.test(name));
     const sent = new Map(unsaved);
     for (const [name, value] of sent) body.append(name, value);
     const status = document.getElementById("kept");
+    let failure = labels.save_failed;
     try {
       const options = { method: "POST", body, headers: { "HX-Request": "true" }, keepalive: fitsKeepalive() };
       const response = await fetch(form.action, options);
       const answer = new DOMParser().parseFromString(await response.text(), "text/html").getElementById("kept");
-      isStopped = response.status === 409; // Somebody else saved first. Pressing Save shows both texts.
+      isStopped = response.status === 409; // Somebody else saved first. Pressing Save merges both texts.
+      if (response.status === 401) failure = labels.signed_out;
       if (!answer || !(response.ok || isStopped)) throw new Error(response.statusText);
       // Only the languages that were saved have a new base.
       for (const field of answer.querySelectorAll("input")) {
@@ -38,7 +43,7 @@ export function startAutosave(form) {
       return response.ok;
     } catch {
       status.querySelector(".note")?.remove();
-      status.append(element("div", { class: "note note-bad" }, labels.save_failed));
+      status.append(element("div", { class: "note note-bad" }, failure));
       return false;
     }
   }
@@ -74,11 +79,12 @@ export function startAutosave(form) {
   document.addEventListener("visibilitychange", () => document.hidden && save());
   window.addEventListener("beforeunload", (event) => {
     if (!isPending()) return;
-    if (saving || isStopped || !fitsKeepalive() || form.querySelector("#kept .note-bad")) event.preventDefault();
+    event.preventDefault(); // This last save can still fail, for example on a conflict.
     save();
   });
 
   return (name, value) => {
+    for (const area of unconfirmed.splice(0)) unsaved.set(area.name, area.value);
     unsaved.set(name, value);
     isSubmitted = false;
     clearTimeout(timer);

@@ -12,6 +12,7 @@ import { createPasteProps } from "./paste.js";
 import { schema } from "./schema.js";
 import { createToolbar, listControls } from "./toolbar.js";
 
+const BAR_HEIGHT = { top: 96, bottom: 96, left: 0, right: 0 }; // The cursor stays clear of the sticky bars.
 const footnoteCommand = editFootnote(createEditor);
 
 /** Caption the parts around the body, and warn of a closing with several lines. */
@@ -53,6 +54,8 @@ function createEditor(doc, attributes, { form, onChange } = {}) {
     state: EditorState.create({ doc, plugins: [...createKeyPlugins(shortcuts), history(), gapCursor(), tableEditing()] }),
     attributes: { class: "paper", role: "textbox", "aria-multiline": "true", dir: "auto", ...attributes },
     decorations: decorate,
+    scrollThreshold: BAR_HEIGHT,
+    scrollMargin: BAR_HEIGHT,
     handleClickOn: (_view, _pos, node, pos) => node.type === schema.nodes.footnote && openFootnote(view, pos),
     ...createPasteProps(form, status),
     dispatchTransaction(transaction) {

@@ -57,6 +57,14 @@ function toInlineSlice(content, parent) {
   return new Slice(Fragment.from(inline), 0, 0);
 }
 
+/** Give the converted `nodes` the spaces around the clipboard's `text`, which the server trims. */
+function restoreOuterSpaces(nodes, text) {
+  const toSpace = (char) => (/[^\S\r\n]/.test(char) ? [{ type: "text", text: char === "\u3000" ? char : " " }] : []);
+  if (nodes[0]?.type === "paragraph") nodes[0].content?.unshift(...toSpace(text.slice(0, 1)));
+  if (nodes.at(-1)?.type === "paragraph") nodes.at(-1).content?.push(...toSpace(text.slice(-1)));
+  return nodes;
+}
+
 function insertNodes(view, json) {
   if (!json.length) return;
   const content = Fragment.fromJSON(schema, json);
@@ -86,7 +94,7 @@ export function createPasteProps(form, status) {
       const result = await (await fetch(pasteUrl, { method: "POST", body })).json();
       error = result.error ?? error;
       const isReplacement = result.nodes.length > 0 && replacesLetter(view.state);
-      insertNodes(view, result.nodes);
+      insertNodes(view, restoreOuterSpaces(result.nodes, text));
       recordNotices(form, result.notices, isReplacement);
       showNotices(status, result.notices);
     } catch {

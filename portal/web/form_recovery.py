@@ -6,10 +6,11 @@ was submitted to this portal is offered for resubmission.
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 from urllib.parse import urlsplit
 
 from flask import current_app, request, url_for
@@ -29,6 +30,7 @@ _INTERNAL_FIELDS: Final = frozenset(
     {
         SEAT_FIELD,
         "next",
+        "back",
         "kept",
         "keep_passages",
         "do",
@@ -46,6 +48,7 @@ _INTERNAL_FIELDS: Final = frozenset(
         "update-preview",
     }
 )
+_EDITOR_FIELDS: Final = re.compile(r"_document$|^(began|version)_|^(instead_of|paste_notices|import_doubts)$")
 _ID_OR_DIGEST: Final = re.compile(r"(?:sha256:)?[0-9a-f]{32,64}")
 _CHOICE_CODE: Final = re.compile(r"[a-z_]+|1")
 """What a checkbox, an option or a button submits. It means nothing without its label."""
@@ -83,16 +86,36 @@ class SavedForm:
     @property
     def filled_fields(self) -> tuple[tuple[str, str], ...]:
         """The fields that the user appears to have filled in, as (label, value). A label may be empty."""
+        values = dict(self.fields)
+        typed = (
+            (name, _read_editor_text(values.get(f"{name}_document")) or value) for name, value in self.fields
+        )
         filled = (
             _format_field(name, value)
-            for name, value in self.fields
-            if value.strip() and name not in _INTERNAL_FIELDS and not _ID_OR_DIGEST.fullmatch(value)
+            for name, value in typed
+            if value.strip()
+            and not (
+                name in _INTERNAL_FIELDS or _EDITOR_FIELDS.search(name) or _ID_OR_DIGEST.fullmatch(value)
+            )
         )
         return tuple((label, value) for label, value in filled if label or not _CHOICE_CODE.fullmatch(value))
 
     def sealed(self) -> str:
         """Serialize and sign the submission for a hidden field."""
         return _get_serializer().dumps([self.path, [list(pair) for pair in self.fields], self.has_files])
+
+
+def _read_editor_text(document: str | None) -> str:
+    """Return the words of a rich-text editor's JSON document, or "" if it is missing or malformed."""
+
+    def flatten(node: dict[str, Any]) -> str:
+        # A footnote keeps its content in its attributes.
+        return node.get("text") or "".join([*node.get("content", ()), node.get("attrs", "")]).strip() + "\n"
+
+    try:
+        return str(json.loads(document, object_hook=flatten)).strip() if document else ""
+    except (ValueError, TypeError, RecursionError):
+        return ""
 
 
 def _format_field(name: str, value: str) -> tuple[str, str]:

@@ -45,6 +45,7 @@ function give(place, found) {
   place.querySelector("input").value = sendable(found);
   const buttons = place.closest("form").querySelectorAll("button[type=submit]");
   // Safari 15 has no requestSubmit().
+  document.querySelector("[data-unsent]")?.removeAttribute("data-unsent"); // submit() fires no event.
   if (buttons.length === 0) place.closest("form").submit();
   else if (buttons.length === 1) buttons[0].click();
   else place.querySelector("[role=status]").textContent = place.dataset.done;

@@ -33,6 +33,7 @@ from portal.drafting.readiness.service import check_working_copy
 from portal.drafting.service import LetterView
 from portal.drafting.text import merge, plain_text
 from portal.drafting.text.blocks import build_sections, list_entries
+from portal.drafting.text.diff import diff_text
 from portal.drafting.text.document import Block, BlockKind, BodyImage
 from portal.drafting.text.edits import get_passage_source
 from portal.drafting.text.inline import escape_inline, to_plain_text
@@ -48,7 +49,7 @@ from portal.web.context import current_actor, current_language, is_polling_reque
 from portal.web.forms import Form
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_localized_language_name
-from portal.web.responses import flash_and_redirect
+from portal.web.responses import flash_and_redirect, flash_message
 
 _EXCERPT_LENGTH: Final = 40
 
@@ -96,14 +97,20 @@ def _edit_text(
             return response
     elif form.validate_on_submit():
         context = _add_image_to_form(view, form) if "add_image" in request.form else {}
-        context = context or _try_save(act, view, form)
+        context = context or _merge_and_save(act, view, form)
         if not context and not is_autosave_request():
             return _continue_after_save(act, view, form)
     copy = db.read(working_copy.get_working_copy, act, letter_id=view.id)
     context |= {"copy": copy, "other_editors": other_editors, "is_autosave": is_autosave_request()}
+    context["conflicts"] = {
+        code: [diff_text(*pair) for pair in result.touching]
+        for code, result in context.get("merged", {}).items()
+    }
     choices = list_language_choices(view.languages)
     page = render_template("drafting/edit.html", letter=view, form=form, language_choices=choices, **context)
-    return page, 409 if "clash" in context else 422 if form.errors or context.get("rejected") else 200
+    return page, 409 if {"clash", "has_conflicts"} & set(context) else 422 if form.errors or context.get(
+        "rejected"
+    ) else 200
 
 
 def _require_same_languages(view: LetterView) -> None:
@@ -226,6 +233,21 @@ def paste() -> ResponseReturnValue:
     return {"nodes": sections_to_json(sections), "notices": notices}
 
 
+def _merge_and_save(act: Actor, view: LetterView, form: Any) -> dict[str, Any]:
+    """Merge other users' edits into the form, and call `_try_save` unless they conflict.
+
+    Autosave never merges: its editor would keep the unmerged text, and the next save would undo the merge.
+    """
+    may_merge = not (is_autosave_request() or view.pdf_file or "replace" in request.form)
+    merged = _merge_into_form(view, form) if may_merge else {}
+    if any(result.touching for result in merged.values()):
+        return {"merged": merged, "has_conflicts": True}
+    failure = _try_save(act, view, form)
+    if merged and not failure:
+        flash_message(msg("The draft also has the changes that were saved while you were editing."))
+    return failure
+
+
 def _try_save(act: Actor, view: LetterView, form: Any) -> dict[str, Any]:
     """Save the form. Return the template context for any failure, or an empty dict on success."""
     try:
@@ -285,8 +307,10 @@ def _merge_into_form(view: LetterView, form: Any) -> dict[str, merge.MergeResult
     result = {}
     for code, stored in db.read(working_copy.get_working_copy, current_actor(), letter_id=view.id).items():
         base_text, yours = form[f"began_{code}"].data, form[f"text_{code}"].data or ""
-        if base_text and form[f"version_{code}"].data != stored.version:
-            result[code] = merge.merge_texts(*map(plain_text.remove_ids, (base_text, stored.text, yours)))
+        if base_text and form[f"text_{code}"].raw_data and form[f"version_{code}"].data != stored.version:
+            result[code] = merge.merge_texts(
+                *map(plain_text.remove_ids, (base_text, stored.text, yours)), by_word=True
+            )
             _set_base_version(form, stored, result[code].text)
     return result
 

@@ -164,6 +164,7 @@ def _render_second_step(
 ) -> str:
     return render_template(
         "identity/second.html",
+        saved_form=load_saved_form(form.kept.data),
         form=form,
         step=step,
         error=failure,

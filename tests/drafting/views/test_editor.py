@@ -51,8 +51,7 @@ def test_autosave_stores_text_and_returns_version_for_next_save(
     assert "Draft saved." not in staff.get(url).text, "autosave must not flash a message"
 
 
-@pytest.mark.variation
-def test_conflicting_autosave_does_not_overwrite_other_edit(app: Flask, scenario: SignoffScenario) -> None:
+def test_save_merges_another_edit_but_autosave_does_not(app: Flask, scenario: SignoffScenario) -> None:
     staff = client_of(app, scenario.staff)
     url = f"/drafts/{scenario.letter_id}/edit"
     form = get_form_fields(staff.get(url).text)
@@ -62,7 +61,7 @@ def test_conflicting_autosave_does_not_overwrite_other_edit(app: Flask, scenario
     for _ in range(2):  # Also when repeated with the returned versions.
         response = staff.post(url, data=my_form, headers=AUTOSAVE_HEADERS)
         assert response.status_code == 409
-        assert "Select “Save” to see both versions." in get_save_status(response.text)
+        assert "Select “Save” to merge both." in get_save_status(response.text)
         my_form |= {
             name: value
             for name, value in get_form_fields(response.text).items()
@@ -70,10 +69,8 @@ def test_conflicting_autosave_does_not_overwrite_other_edit(app: Flask, scenario
         }
     assert "Theirs." in get_saved_texts(scenario)["en"]
     assert "Mine." not in get_saved_texts(scenario)["en"]
-    manual_save = staff.post(url, data=my_form)
-    assert manual_save.status_code == 409
-    assert "Theirs." in manual_save.text
-    assert "Mine." in manual_save.text
+    assert staff.post(url, data=my_form).status_code == 303
+    assert "Theirs.\n\nMine." in get_saved_texts(scenario)["en"]
 
 
 def merged_form(staff: ValidatingClient, url: str, mine: dict[str, str]) -> tuple[str, dict[str, str]]:
@@ -90,9 +87,7 @@ def test_merged_text_is_stored_only_on_explicit_save(app: Flask, scenario: Signo
     form = get_form_fields(staff.get(url).text)
     staff.post(url, data={**form, "text_en": form["text_en"] + "\n\nTheirs.\n"})
     my_form = {**form, "text_en": form["text_en"].replace("# Request", "# Formal request", 1)}
-    conflict = staff.post(url, data=my_form)
-    assert "<ins>Theirs.</ins>" in conflict.text, "the other edit is shown before merging"
-    page_text, merged = merged_form(staff, url, get_form_fields(conflict.text))
+    page_text, merged = merged_form(staff, url, my_form)
     assert "The changes have been merged. Check the text, then save it." in page_text
     assert "Formal request" not in get_saved_texts(scenario)["en"]
     assert staff.post(url, data=merged).status_code == 303
@@ -106,8 +101,11 @@ def test_merge_shows_both_versions_of_conflicting_paragraph(app: Flask, scenario
     form = get_form_fields(staff.get(url).text)
     staff.post(url, data={**form, "text_en": form["text_en"].replace("# Request", "# Demand", 1)})
     my_form = {**form, "text_en": form["text_en"].replace("# Request", "# Notice", 1)}
-    page_text, merged = merged_form(staff, url, my_form)
-    assert "These paragraphs have conflicting edits (English)." in page_text
+    conflict = staff.post(url, data=my_form)
+    merged = get_form_fields(conflict.text)
+    assert conflict.status_code == 409
+    assert "# Notice" not in get_saved_texts(scenario)["en"]
+    assert "<del>Demand</del><ins>Notice</ins>" in conflict.text
     assert "# Demand" in merged["text_en"]
     assert "# Notice" in merged["text_en"]
 
@@ -118,8 +116,8 @@ def test_replacing_other_edit_requires_its_current_version(app: Flask, scenario:
     form = get_form_fields(staff.get(url).text)
     staff.post(url, data={**form, "text_en": form["text_en"] + "\n\nTheirs.\n"})
     my_form = {**form, "text_en": form["text_en"] + "\n\nMine.\n"}
-    (replace_value,) = re.findall(r'name="replace" value="(en:\d+)"', staff.post(url, data=my_form).text)
     current = get_form_fields(staff.get(url).text)
+    replace_value = f"en:{current['version_en']}"
     staff.post(url, data={**current, "text_en": current["text_en"] + "\n\nTheirs again.\n"})
     conflict = staff.post(url, data={**my_form, "replace": replace_value})
     assert conflict.status_code == 409
