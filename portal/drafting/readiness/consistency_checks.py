@@ -7,6 +7,7 @@ import unicodedata
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import date
 from functools import lru_cache
+from itertools import pairwise
 from typing import Final
 
 import holidays
@@ -45,9 +46,16 @@ def check_facts(reading: CheckContext) -> Iterator[CheckResult]:
         passages = [passage for passage in reading.get_passages(language) if not passage.is_demand]
         citing_locations = {passage.location for passage in passages if passage.exhibits}
         fact_sections = {section for section, _ in citing_locations} | {"facts"}
+        lead_ins = {
+            passage.location
+            for passage, following in pairwise(passages)
+            if passage.text.endswith(":")
+            or (passage.block.kind, following.block.kind) == (BlockKind.paragraph, BlockKind.item)
+        }
         for passage in passages:
             if (
                 passage.source is None
+                and passage.location not in lead_ins
                 and passage.block.kind in _FACT_KINDS
                 and passage.section.id in fact_sections
                 and passage.location not in citing_locations
@@ -179,8 +187,7 @@ def check_hedges(reading: CheckContext) -> Iterator[CheckResult]:
         for phrase in passage.source.keep.get(passage.language, ()) if passage.source else ():
             if normalize_for_matching(phrase) not in passage.text:
                 message = msg(
-                    "The phrase “%(words)s” has been removed, so the letter now overstates the legal "
-                    "position.",
+                    "The template’s qualifying phrase “%(words)s” has been changed or removed.",
                     words=phrase,
                 )
                 yield passage.item("hedges", Severity.mind, message)

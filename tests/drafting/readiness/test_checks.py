@@ -332,3 +332,8 @@ def test_text_left_in_square_brackets_gets_one_warning(text, count):
     results = run_readiness_checks(with_text_replaced("a trade association", text, "en"))
     found = [result.standing for result in results if result.code == "slots" and result.standing != "good"]
     assert found == [Severity.mind] * count
+
+
+def test_lead_in_needs_no_exhibit():
+    letter = with_paragraph("facts", "We saw these kinds:", "次の種類を確認しました：")
+    assert {item.standing for item in run_readiness_checks(letter)} == {Severity.good}
