@@ -383,6 +383,7 @@ def verify() -> ResponseReturnValue:
     ), form.status_code
 
 
+@public(bp, "/verify/<reference>/")
 @public(bp, "/verify/<reference>")
 def verify_reference(reference: str) -> ResponseReturnValue:
     """Show the register entry for a reference. A letter prints this URL."""
