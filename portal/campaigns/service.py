@@ -53,6 +53,7 @@ from portal.campaigns.signing_rounds import has_live_round
 from portal.campaigns.works_setting import NO_WORKS_MESSAGE, check_setting_can_change, require_collects_works
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission, system_actor
+from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
@@ -61,6 +62,7 @@ from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.core.statements import is_statement
 from portal.members.names import OrderRule
+from portal.members.service import get_association
 
 __all__ = [
     "NO_WORKS_MESSAGE",
@@ -76,6 +78,7 @@ __all__ = [
     "end_participation",
     "ensure_joined",
     "get_campaign",
+    "get_campaign_assurance",
     "get_joined_campaign_ids",
     "get_participant",
     "get_recipient_lists",
@@ -348,6 +351,13 @@ def load_campaign(session: Session, campaign_id: str) -> CampaignView:
     if row is None:
         raise NotFound
     return _to_campaign_view(row)
+
+
+def get_campaign_assurance(session: Session, campaign_id: str) -> Assurance:
+    """Return the assurance level that a round opened now in this campaign would have."""
+    if is_strict(session, campaign_id):
+        return Assurance.strict
+    return get_association(session).assurance
 
 
 def is_strict(session: Session, campaign_id: str) -> bool:

@@ -8,9 +8,11 @@ from itertools import chain
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.campaigns.member_emails import list_link_holders, notify_people
+from portal.campaigns.member_emails import LinkHolder, list_link_holders, notify_people
 from portal.core.actor import Actor
 from portal.core.permissions import Role
+from portal.drafting.models import Revision
+from portal.drafting.sent_drafts import record_sent_drafts
 from portal.members import service as members
 
 
@@ -50,9 +52,9 @@ def notify_revision_published(
         "revision": number,
         "subject": dict(subject),
         "note": note,
-        "page": letter_id and f"/drafts/{letter_id}/current",
+        "page": f"/drafts/{session.get_one(Revision, revision_id).letter_id}/current",
         "deadline": due.isoformat() if due and due > act.at else None,
     }
-    notify_people(
-        session, act, [*seats, *signers], template="drafting/published", about=revision_id, context=context
-    )
+    readers: list[members.SeatView | LinkHolder] = [*seats, *signers]
+    record_sent_drafts(session, ((revision_id, reader.member_id) for reader in readers if reader.member_id))
+    notify_people(session, act, readers, template="drafting/published", about=revision_id, context=context)

@@ -207,6 +207,15 @@ class ReadConfirmation(Base):
     at: Mapped[datetime] = mapped_column(Instant)
 
 
+class SentDraft(Base):
+    """A revision that was sent to a company for comments."""
+
+    __tablename__ = "sent_draft"
+
+    revision_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("revision.id"), primary_key=True)
+    member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), primary_key=True)
+
+
 class DiscussionSettings(Base):
     """A campaign's discussion settings. Without a row, only the secretariat reads what members write."""
 
@@ -260,6 +269,9 @@ class Comment(_ContributionMixin, Base):
     )
     quote: Mapped[str] = mapped_column(sa.Text, comment="the quoted text; empty: the whole passage")
     text: Mapped[str] = mapped_column(sa.Text)
+    source: Mapped[str] = mapped_column(
+        sa.Text, server_default="", comment="the file it was imported from, and its author there"
+    )
     withdrawn_at: Mapped[datetime | None] = mapped_column(Instant)
     state: Mapped[ThreadState] = mapped_column(
         enum_type(ThreadState, "thread_state"), comment="thread state; set on the first comment"

@@ -16,6 +16,7 @@ from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationE
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
+from portal.drafting.sent_drafts import record_sent_drafts
 from portal.identity.people.email_addresses import address_key
 from portal.members.contact_language import guess_contact_language
 from portal.members.invitations.service import check_not_already_invited, create_invitation
@@ -295,6 +296,8 @@ def circulate_letter(
             account_choice=account_choice,
         )
         delete_signers(session, letter_id)
+    elif latest := drafting.load_letter(session, letter_id).latest:
+        record_sent_drafts(session, ((latest.id, member_id) for member_id in member_ids.values()))
     _invite_newcomers(session, act, newcomers, member_ids, languages)
 
 

@@ -6,14 +6,17 @@ from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
+from typing import Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns.service import get_campaign_assurance
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
+from portal.core.assurance import Assurance
 from portal.core.digest import digest_bytes
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
@@ -59,6 +62,9 @@ __all__ = [
     "withdraw_comment",
 ]
 
+_MAX_QUOTED: Final = 1_000
+"""The number of characters of a reply that its email quotes."""
+
 
 @dataclass(frozen=True)
 class CommentView:
@@ -80,6 +86,8 @@ class CommentView:
     is_held: bool
     held_reason: str
     withdrawn_at: datetime | None
+    source: str = ""
+    """The file that the comment was imported from. Only its author and staff see it."""
 
 
 @dataclass(frozen=True)
@@ -150,6 +158,7 @@ def add_comment(
     text: str,
     audience: Audience,
     answers: str | None = None,
+    source: str = "",
 ) -> CommentView:
     """Comment on the passage at *place*, or on the words *quote* within it.
 
@@ -173,6 +182,7 @@ def add_comment(
     row = Comment(
         id=new_id(),
         answers=answers,
+        source=source,
         quote=quote,
         text=clean_comment_text(text, "text"),
         state=ThreadState.open,
@@ -191,11 +201,28 @@ def add_comment(
     hold_reasons = load_uncleared_holds(session, [row.id])
     if parent is not None:
         _reopen_on_reply(session, act, parent)
-        if row.sharing is SharingState.shared and act.is_staff and not hold_reasons:
-            notify_author(
-                session, act, parent, template="drafting/answered", about=row.id, letter=letter, context={}
-            )
+        if act.is_staff:
+            _notify_reply(session, act, row, letter)
     return _to_comment_view(act, row, load_authors(session, act, [row], settings)[row.id], hold_reasons)
+
+
+def _notify_reply(session: Session, act: Actor, reply: Comment, letter: service.LetterView) -> None:
+    """Email the member whom staff answered, if they can read the reply. At Strict, it is not quoted."""
+    row = reply
+    while row.member_id is None:
+        if (
+            not row.answers
+            or row.sharing is not SharingState.shared
+            or load_uncleared_holds(session, [row.id])
+        ):
+            return
+        row = session.get_one(Comment, row.answers)
+    excerpt = reply.text if len(reply.text) <= _MAX_QUOTED else f"{reply.text[:_MAX_QUOTED]}…"
+    is_standard = get_campaign_assurance(session, letter.campaign_id) is Assurance.standard
+    context = {"reply": excerpt} if is_standard else {}
+    notify_author(
+        session, act, row, template="drafting/answered", about=reply.id, letter=letter, context=context
+    )
 
 
 def reply_to_comment(
@@ -398,4 +425,5 @@ def _to_comment_view(
         is_held=row.id in hold_reasons,
         held_reason=hold_reasons.get(row.id, ""),
         withdrawn_at=row.withdrawn_at,
+        source=row.source if is_privileged else "",
     )

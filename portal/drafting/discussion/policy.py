@@ -26,6 +26,7 @@ from portal.drafting.antitrust import holds
 from portal.drafting.models import (
     Comment,
     DiscussionSettings,
+    Letter,
     Proposal,
     ProposalState,
     ThreadState,
@@ -99,6 +100,19 @@ def set_discussion_rules(
     payload = {"shared": shared.value, "named": named}
     log.append(session, act, "drafting:discussion:set", campaign_id, payload)
     return DiscussionRules(shared, named)
+
+
+def has_shared_contributions(session: Session, campaign_id: str) -> bool:
+    """Return True if a member has addressed a comment or proposal to the others. No access check."""
+    queries = (
+        sa.select(model.id)
+        .join(Letter)
+        .where(
+            Letter.campaign_id == campaign_id, model.member_id.is_not(None), model.audience != Audience.staff
+        )
+        for model in (Comment, Proposal)
+    )
+    return any(session.scalar(query.limit(1)) for query in queries)
 
 
 # --- Writing ---
@@ -188,10 +202,10 @@ def list_visible_contributions(
 
 
 def select_open_count(letter_id: str) -> sa.Select[int]:
-    """Build a query that counts members' open threads plus open proposals. No access check."""
+    """Build a query that counts open threads from members or files, plus open proposals. No access check."""
     comments = sa.and_(
         Comment.answers.is_(None),
-        Comment.member_id.is_not(None),
+        Comment.member_id.is_not(None) | (Comment.source != ""),
         Comment.withdrawn_at.is_(None),
         Comment.state == ThreadState.open,
         Comment.letter_id == letter_id,

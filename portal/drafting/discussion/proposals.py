@@ -43,7 +43,7 @@ from portal.drafting.models import PROPOSAL_TRANSITIONS, Proposal, ProposalState
 from portal.drafting.service import LetterView
 from portal.drafting.shared_texts import find_only_reader
 from portal.drafting.text import plain_text
-from portal.drafting.text.alignment import track_passage
+from portal.drafting.text.alignment import PassageLocation, guess_rewritten_block, track_passage
 from portal.drafting.text.edits import (
     ChangeKind,
     EditConflict,
@@ -215,8 +215,10 @@ def get_proposal_with_passage(
     return view, _get_current_source(change, published, working)
 
 
-def accept_proposal(session: Session, act: Actor, *, proposal_id: str) -> None:
+def accept_proposal(session: Session, act: Actor, *, proposal_id: str, instead_of: str | None = None) -> None:
     """Apply the proposal to the working copy, at the passage's current location.
+
+    A paragraph that has been edited since is deleted only if *instead_of* is its current source.
 
     Raises `PassageChanged` if the affected words were edited, `Conflict` if the proposal is already decided
     or is held for counsel, and `ValidationError` if the working copy cannot be parsed.
@@ -224,7 +226,13 @@ def accept_proposal(session: Session, act: Actor, *, proposal_id: str) -> None:
     require_permission(act, Permission.proposal_decide)
     row, letter = _lock_open_proposal(session, act, proposal_id)
     if not _accept_applicable(session, act, letter, [row]):
-        raise _make_conflict(*_load_texts(session, act, letter, row))
+        change, published, working = _load_texts(session, act, letter, row)
+        place, conflict = _locate(change, published, working), _make_conflict(change, published, working)
+        if change.kind is not ChangeKind.remove or place is None or conflict.now != instead_of:
+            raise conflict
+        text = apply_changes(working, [replace(change, place=place)])
+        _save_working_text(session, act, letter, row.language, text)
+        _record_decision(session, act, row, ProposalState.accepted, "", accepted_text="")
     _notify_decision(session, act, row, letter)
 
 
@@ -316,7 +324,7 @@ def adapt_proposal(
     require_permission(act, Permission.proposal_decide)
     row, letter = _lock_open_proposal(session, act, proposal_id)
     change, published, working = _load_texts(session, act, letter, row)
-    place = track_passage(change.place, (published.sections, working.sections))
+    place = _locate(change, published, working)
     source = None if place is None else get_passage_source(working, place)
     if change.kind not in {ChangeKind.reword, ChangeKind.insert} or len(change.blocks) > 1:
         raise Conflict(msg("This proposal cannot be edited. Accept it as it is or reject it."))
@@ -405,8 +413,14 @@ def _make_conflict(change: TextChange, published: ParsedText, working: ParsedTex
 
 def _get_current_source(change: TextChange, published: ParsedText, working: ParsedText) -> str | None:
     """Return the working copy's source of the affected passage, or None if it was deleted."""
-    place = track_passage(change.place, (published.sections, working.sections))
+    place = _locate(change, published, working)
     return None if place is None else get_passage_source(working, place)
+
+
+def _locate(change: TextChange, published: ParsedText, working: ParsedText) -> PassageLocation | None:
+    """Return the passage of the working copy to show to staff, even if it has been rewritten entirely."""
+    texts = published.sections, working.sections
+    return track_passage(change.place, texts) or guess_rewritten_block(change.place, *texts)
 
 
 def _save_working_text(

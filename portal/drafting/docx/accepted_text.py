@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import groupby
+from itertools import groupby, pairwise
 from typing import Final
 
 from portal.core.digest import digest_bytes
@@ -63,6 +63,8 @@ class UnplacedContent:
     text: str
     why: LazyMessage
     by: ChangeAuthor | None = None
+    near: DocxPassage | None = field(default=None, compare=False, repr=False)
+    """The passage that the content changes or follows, if any."""
 
 
 @dataclass(eq=False)
@@ -144,6 +146,7 @@ class AcceptedText:
         """Assign each paragraph its passage, its edits and the passage that precedes it."""
         assigned = self._assign_passages()
         self._assign_cells(assigned)
+        self._assign_headings(assigned)
         for segment in self.segments:
             if segment.passage is not None:
                 segment.steps = self._list_edits(segment, segment.passage)
@@ -197,6 +200,18 @@ class AcceptedText:
                     and block.is_cell
                     and block.column == segment.format.block.column
                 ):
+                    segment.passage = number
+                    assigned.add(number)
+
+    def _assign_headings(self, assigned: set[int]) -> None:
+        """Assign the headings that were entirely retyped, by the passage below them."""
+        for segment, below in pairwise(self.segments):
+            if segment.passage is None and segment.format.heading is not None and below.passage:
+                number = below.passage - 1
+                if number not in assigned and self.some[number].kind in {
+                    PassageKind.subject,
+                    PassageKind.heading,
+                }:
                     segment.passage = number
                     assigned.add(number)
 
@@ -326,7 +341,7 @@ class AcceptedText:
         try:
             steps, deadline = split_deadline_edit(passage, segment.steps)
         except UnreadableDeadline:
-            self._report(segment.text, _DEADLINE_ERROR, segment.atoms)
+            self._report(segment.text, _DEADLINE_ERROR, segment.atoms, passage)
             return
         is_edited = any(step.state is not ChangeState.same or step.note is not None for step in steps)
         changes = extract_rewordings(passage, steps) if is_edited else []
@@ -343,7 +358,7 @@ class AcceptedText:
                 yield number, ImportedChange(passage.language, change, author)
             else:
                 changed_text = change.text or passage.source[change.start : change.end]
-                self.unplaced.append(UnplacedContent(changed_text, problem, author))
+                self.unplaced.append(UnplacedContent(changed_text, problem, author, passage))
 
     def _iter_insertions(self, segments: Sequence[AcceptedParagraph]) -> Iterator[tuple[int, ImportedChange]]:
         """Yield a change for each consecutive new paragraph, and one for each run of new table cells."""
@@ -361,7 +376,7 @@ class AcceptedText:
                 continue
             blocks = [self._to_block(segment, anchor) for segment in group]
             if problem := self._check_insertion(group, blocks):
-                self._report(text, problem, chars)
+                self._report(text, problem, chars, self.some[anchor])
                 continue
             if blocks[0].kind is BlockKind.item:
                 # Each is numbered like the first, so that the list starts there whichever is accepted.
@@ -414,7 +429,9 @@ class AcceptedText:
         if passage.kind.is_block:
             yield number, ImportedChange(passage.language, TextChange(ChangeKind.remove, passage.place), by)
         else:
-            self.unplaced.append(UnplacedContent(passage.text, _HEADING_REMOVED_ERROR, by))
+            self.unplaced.append(UnplacedContent(passage.text, _HEADING_REMOVED_ERROR, by, passage))
 
-    def _report(self, text: str, reason: LazyMessage, chars: Sequence[TrackedChar]) -> None:
-        self.unplaced.append(UnplacedContent(text.strip(), reason, find_author(chars)))
+    def _report(
+        self, text: str, reason: LazyMessage, chars: Sequence[TrackedChar], near: DocxPassage | None = None
+    ) -> None:
+        self.unplaced.append(UnplacedContent(text.strip(), reason, find_author(chars), near))

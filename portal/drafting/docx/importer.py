@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from textwrap import wrap
 
 from sqlalchemy.orm import Session
 
@@ -11,8 +12,28 @@ from portal.core.permissions import Permission
 from portal.drafting.discussion import comments as discussion_comments
 from portal.drafting.discussion import proposals
 from portal.drafting.docx.accepted_text import ImportedChange
-from portal.drafting.docx.reader import ImportedComment
+from portal.drafting.docx.reader import MAX_COMMENT, DocxImportResult, ImportedComment
+from portal.drafting.docx.tracked_changes import UNKNOWN_AUTHOR
+from portal.drafting.text.document import find_unprintable
 from portal.drafting.visibility import Audience
+
+
+def list_comments(result: DocxImportResult, prevails: str, language: str) -> list[ImportedComment]:
+    """Return the file's comments, and then private ones for what could not become a proposal or comment.
+
+    Those give the reason in *language*, and are split if too long. Without a passage, they refer to the whole
+    letter in the language *prevails*.
+    """
+    comments = list(result.comments)
+    for item in result.unplaced:
+        typed = "".join(char if char == "\n" or not find_unprintable(char) else " " for char in item.text)
+        text = f"{typed}\n\n[{item.why.render(language)}]".strip()
+        code, place = (item.near.language, item.near.place) if item.near else (prevails, ("", ""))
+        comments += [
+            ImportedComment(code, place, "", part, item.by or UNKNOWN_AUTHOR, is_private=True)
+            for part in wrap(text, MAX_COMMENT, replace_whitespace=False)
+        ]
+    return comments
 
 
 def import_word_edits(
@@ -27,7 +48,8 @@ def import_word_edits(
 ) -> None:
     """Create a proposal for each of *changes* and a comment for each of *comments*.
 
-    The uploader is recorded as their author, because author names in a Word file are not verified.
+    The uploader is recorded as their author, because author names in a Word file are not verified. Comments
+    that staff upload are never shared, because they would appear as the association's own.
     """
     require_permission(act, Permission.comment_write)
     for language in dict.fromkeys(item.language for item in changes):
@@ -50,5 +72,6 @@ def import_word_edits(
             place=item.place,
             quote=item.quoted,
             text=item.text,
-            audience=audience,
+            audience=Audience.staff if item.is_private or act.is_staff else audience,
+            source=" · ".join(filter(None, (file_name, item.by.author))),
         )

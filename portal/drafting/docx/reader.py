@@ -57,6 +57,7 @@ class ImportedComment:
     quoted: str
     text: str
     by: ChangeAuthor
+    is_private: bool = False
 
 
 @dataclass(frozen=True)
@@ -202,7 +203,7 @@ def _place_comments(
             )
         elif len(comment.text) > MAX_COMMENT:
             reason = msg("Comments are limited to %(most)s characters.", most=MAX_COMMENT)
-            unplaced.append(UnplacedContent(comment.text, reason, comment.by))
+            unplaced.append(UnplacedContent(comment.text, reason, comment.by, passage))
         elif comment.text:
             comments.append(ImportedComment(passage.language, passage.place, quote, comment.text, comment.by))
     return comments, unplaced

@@ -25,7 +25,10 @@ from portal.drafting.discussion.proposals import PassageChanged, ProposalView
 from portal.drafting.forms.rich_text import RichTextField
 from portal.drafting.prosemirror import EditorMode
 from portal.drafting.service import RevisionView
+from portal.drafting.text.diff import diff_text
 from portal.drafting.text.document import MAX_TEXT
+from portal.drafting.text.inline import to_plain_text
+from portal.drafting.text.word_merge import merge_words
 from portal.drafting.views.base import bp
 from portal.drafting.visibility import Audience, SharingMode
 from portal.web.access import route
@@ -255,7 +258,12 @@ def accept(proposal_id: str) -> ResponseReturnValue:
             else _describe_acceptance(proposal_id)
         )
     try:
-        db.run(proposals.accept_proposal, current_actor(), proposal_id=proposal_id)
+        db.run(
+            proposals.accept_proposal,
+            current_actor(),
+            proposal_id=proposal_id,
+            instead_of=request.form.get("instead_of"),
+        )
     except PassageChanged as error:
         return _render_adapt_page(proposal_id, conflict=error)
     return _redirect_back(_describe_acceptance(proposal_id))
@@ -315,11 +323,14 @@ def _render_adapt_page(
     conflict: PassageChanged | None = None,
     problems: tuple[Any, ...] = (),
 ) -> ResponseReturnValue:
-    """Render the form in which staff rewrite the passage, next to its current wording."""
+    """Render the form with the current passage, and as much of the proposal or the typed text as fits it."""
     proposal, current_text = db.read(
         proposals.get_proposal_with_passage, current_actor(), proposal_id=proposal_id
     )
-    adapt_form = form or AdaptForm(None, text=proposal.after)
+    adapt_form = form or AdaptForm(None, text=proposal.after, instead_of=proposal.passage)
+    base, wanted, fits = adapt_form.instead_of.data or "", adapt_form.text.data or "", True
+    if proposal.change.kind == "reword" and current_text is not None:
+        adapt_form.text.data, fits = merge_words(base, current_text, wanted)
     adapt_form.text.set_language(
         proposal.language, is_plain=proposal.block is None and proposal.change.kind == "reword"
     )
@@ -331,6 +342,11 @@ def _render_adapt_page(
         "drafting/adapt.html",
         proposal=proposal,
         current_text=current_text,
+        current_pieces=diff_text(
+            *(to_plain_text(text or "", notes=True) for text in (proposal.passage, current_text))
+        ),
+        fits=fits,
+        unsaved_text=wanted if form and (not fits or current_text is None) else "",
         form=adapt_form,
         conflict=conflict,
         problems=problems,
@@ -373,4 +389,6 @@ def rules(campaign_id: str) -> ResponseReturnValue:
             ".letters",
             campaign_id=campaign_id,
         )
-    return render_template("drafting/rules.html", campaign=campaign, form=form), form.status_code
+    has_anonymous = not settings.named and db.fetch(policy.has_shared_contributions, campaign_id)
+    page = render_template("drafting/rules.html", campaign=campaign, form=form, has_anonymous=has_anonymous)
+    return page, form.status_code

@@ -11,7 +11,7 @@ from typing import Any, Final
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
-from wtforms import FileField, HiddenField
+from wtforms import FileField, HiddenField, StringField
 from wtforms.validators import Length, Regexp
 
 from portal import db
@@ -59,6 +59,7 @@ class WordImportForm(AudienceForm):
 
     file = HiddenField(validators=[Regexp(r"[0-9a-f]{64}\Z")])
     name = HiddenField(validators=[Length(max=200)])
+    sender = StringField(_l("Received from (optional)"), validators=[Length(max=200)])
 
 
 @dataclass(frozen=True)
@@ -152,9 +153,11 @@ def _render_page(act: Actor, revision: RevisionView, form: WordUploadForm) -> st
             result = _read_upload(revision, get_upload_store().get(f"sha256:{file}"))
         except NotFound:
             problems = (FieldError("file", msg("The file is no longer available. Upload it again.")),)
+    rules = get_letter_rules(revision.letter_id)
     import_form = WordImportForm(None, file=file, name=request.args.get("name", "")).set_audience_choices(
-        get_letter_rules(revision.letter_id)
+        rules
     )
+    comments = importer.list_comments(result, revision.document.prevails, act.language) if result else []
     return render_template(
         "drafting/word.html",
         revision=revision,
@@ -162,13 +165,15 @@ def _render_page(act: Actor, revision: RevisionView, form: WordUploadForm) -> st
         form=form,
         problems=problems,
         reading=result,
+        comments=comments,
+        rules=rules,
         import_form=import_form,
         changes=[_build_preview(revision, change) for change in result.changes] if result else (),
         headings={
             (comment.language, comment.place): get_passage(
                 revision.document, comment.language, comment.place
             ).heading
-            for comment in (result.comments if result else ())
+            for comment in comments
         },
     )
 
@@ -188,7 +193,8 @@ def take_word(revision_id: str) -> ResponseReturnValue:
     result = _read_upload(revision, get_upload_store().get(digest))
     selected = set(request.form.getlist("take"))
     changes = [change for number, change in enumerate(result.changes) if f"change-{number}" in selected]
-    comments = [comment for number, comment in enumerate(result.comments) if f"comment-{number}" in selected]
+    found = importer.list_comments(result, revision.document.prevails, act.language)
+    comments = [comment for number, comment in enumerate(found) if f"comment-{number}" in selected]
     db.run(
         importer.import_word_edits,
         act,
@@ -196,7 +202,7 @@ def take_word(revision_id: str) -> ResponseReturnValue:
         changes=changes,
         comments=comments,
         audience=Audience(form.audience.data),
-        file_name=form.name.data,
+        file_name=" · ".join(filter(None, (form.sender.data, form.name.data))),
     )
     get_upload_store().remove(digest)
     message = msg("Proposals added: %(n)s. Comments added: %(m)s.", n=len(changes), m=len(comments))

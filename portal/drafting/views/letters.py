@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import re
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from flask import Response, redirect, render_template, request, send_file, url_for
@@ -22,7 +23,7 @@ from portal.drafting.discussion.proposal_queries import count_open_by_passage
 from portal.drafting.forms.letters import NewLetterForm
 from portal.drafting.imports import service as imports
 from portal.drafting.service import RevisionView, order_languages
-from portal.drafting.text.redline import group_redline_rows
+from portal.drafting.text.redline import DiffKind, RedlineGroup, group_redline_rows
 from portal.drafting.views.base import bp
 from portal.drafting.views.wizard import redirect_after_compose
 from portal.members import service as members
@@ -101,6 +102,15 @@ def send_image(file: str) -> Response:
 
 
 # --- Redlines ---
+
+
+@bp.app_template_filter("list_changed_languages")
+def _list_changed_languages(redlines: Mapping[str, Sequence[RedlineGroup]], first: str) -> list[str]:
+    return [
+        code
+        for code in order_languages(tuple(redlines), first)
+        if any(row.change is not DiffKind.same for group in redlines[code] for row in group.lines)
+    ]
 
 
 @route(bp, "/revisions/<revision_id>/changes/<since>", Permission.revision_read)

@@ -7,7 +7,7 @@ from dataclasses import replace
 from itertools import takewhile
 from typing import Any
 
-from flask import render_template, url_for
+from flask import render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from wtforms import RadioField, TextAreaField
@@ -207,7 +207,9 @@ def _render_page(
     revision = db.read(service.get_revision, act, revision_id=revision_id)
     letter = db.read(service.get_letter, act, letter_id=revision.letter_id)
     settings = get_letter_rules(revision.letter_id)
-    codes = _list_languages(revision.document, place)
+    codes = sorted(
+        _list_languages(revision.document, place), key=lambda code: code != request.args.get("propose")
+    )
     texts = {code: passages.get_passage(revision.document, code, place) for code in codes}
     forms = {
         code: ProposeForm(None, prefix=f"{code}-", text=texts[code].source).set_audience_choices(settings)

@@ -23,6 +23,7 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.imports.service import list_import_notices, list_remaining_doubts
+from portal.drafting.text.redline import compare_languages
 from portal.drafting.tracked_requests import NumberedRequest, list_requests
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
 from portal.members import service as members
@@ -410,7 +411,10 @@ def _render_review(
 
 def _describe_letter(act: Actor, letter_review: service.Review) -> dict[str, Any]:
     """Return the template's values for the letter's text, recipients and layout."""
+    latest = letter_review.is_changed and letter_review.letter.latest
     return {
+        "changes": latest
+        and compare_languages(db.fetch(drafting.load_revision, latest.id).document, letter_review.document),
         "annex_gaps": db.fetch(list_annex_gaps, letter_review),
         "edit": db.read(find_edit, act, letter_id=letter_review.letter.id)
         if letter_review.open_round

@@ -20,6 +20,12 @@ from portal.drafting.text.alignment import PassageLocation
 from portal.drafting.visibility import Audience
 from portal.members import service as members
 from portal.signoffs import emails, tally
+from portal.signoffs.answers.history import find_last_approved_revision
+from portal.signoffs.answers.unseen_changes import (
+    UnseenChanges,
+    get_changes_since_last_round,
+    get_unseen_changes,
+)
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round, RoundState
 from portal.signoffs.preconditions import lock_roll_entry, require_open
@@ -225,11 +231,14 @@ class DraftPage:
     has_joined: bool = False
     submission: works.SubmissionView | None = None
     has_related: bool = False
+    since: UnseenChanges | None = None
 
 
 def get_link_page(session: Session, act: Actor, *, link: LinkView) -> DraftPage:
     """Return the page for a link without a code, which is the same whatever the company has done."""
-    return _build_draft_page(session, act, get_stage(session, link.letter_id, link.member_id), link)
+    stage = get_stage(session, link.letter_id, link.member_id)
+    since = get_changes_since_last_round(session, stage, link.member_id)
+    return replace(_build_draft_page(session, act, stage, link), since=since)
 
 
 def get_own_page(session: Session, act: Actor, *, letter_id: str) -> DraftPage:
@@ -243,6 +252,9 @@ def get_own_page(session: Session, act: Actor, *, letter_id: str) -> DraftPage:
     )
     return replace(
         _build_draft_page(session, act, stage, request),
+        since=get_unseen_changes(
+            session, act, stage, member_id, find_last_approved_revision(session, letter_id, member_id)
+        ),
         has_joined=campaigns.has_joined(session, stage.campaign_id, member_id),
         submission=submission if submission and submission.state != "returned" else None,
     )

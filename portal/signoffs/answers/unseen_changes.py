@@ -12,11 +12,13 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
+from portal.drafting.sent_drafts import select_sent_drafts
 from portal.drafting.text import redline
+from portal.members.member_merge import list_company_ids
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round
-from portal.signoffs.requests.dispatch import select_current
 from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.stage import Stage
 
 
 @dataclass(frozen=True)
@@ -37,30 +39,41 @@ class UnseenChanges:
     was_draft: bool = False
 
 
-def get_changes_since_last_round(session: Session, view: RoundView, member_id: str) -> UnseenChanges | None:
-    """Return the changes since the member was last asked to sign or to comment, whatever it answered.
+def get_changes_since_last_round(
+    session: Session, view: RoundView | Stage, member_id: str
+) -> UnseenChanges | None:
+    """Return the changes since the previous version that the member was sent, whatever it answered.
 
-    This is for personal links, which must not reveal the member's answers. The caller must check access.
+    *view* is a round, or the stage of a draft. This is for personal links, which must not reveal the member's
+    answers. The caller must check access.
     """
-    earlier_id = view.number > 1 and session.scalar(
-        sa.select(Round.revision_id)
-        .join(RollEntry, RollEntry.round_id == Round.id)
-        .where(
-            Round.letter_id == view.letter_id, Round.number < view.number, RollEntry.member_id == member_id
-        )
-        .order_by(Round.number.desc())
-        .limit(1)
-    )
-    if earlier_id or view.revision_number == 1:
-        return _compare_revisions(session, view, earlier_id or view.opened_revision_id)
-    drafts = select_current(view.letter_id, [member_id]).with_only_columns(SignatureRequest.draft_id)
-    draft_id = session.scalar(drafts.where(~SignatureRequest.for_works))
-    changes = _compare_revisions(session, view, draft_id or view.opened_revision_id)
-    return changes and replace(changes, was_draft=draft_id not in {None, view.opened_revision_id})
+    round_ = view if isinstance(view, RoundView) else None
+    if round_ and round_.revision_number == 1:
+        return None
+    sent_id = _get_first_revision(session, round_, member_id) if round_ else view.revision_id
+    ids = [revision.id for revision in drafting.load_letter(session, view.letter_id).revisions]
+    older_ids, member_ids = ids[ids.index(sent_id) + 1 :], list_company_ids(session, member_id)
+    rounds = sa.select(Round.revision_id).join(RollEntry, RollEntry.round_id == Round.id)
+    rounds = rounds.where(Round.letter_id == view.letter_id, RollEntry.member_id.in_(member_ids))
+    asked_to_sign = set(session.scalars(rounds.where(Round.number < round_.number) if round_ else rounds))
+    requested = sa.select(SignatureRequest.draft_id).filter_by(draft_id=sent_id, member_id=member_id)
+    received = {*asked_to_sign, *session.scalars(select_sent_drafts(older_ids, member_ids).union(requested))}
+    # A request to sign a text that the company was already asked about shows only later corrections.
+    candidates = [sent_id, *older_ids] if round_ else older_ids
+    base_id = next((key for key in candidates if key in received), sent_id)
+    changes = _compare_revisions(session, view, base_id)
+    return changes and replace(changes, was_draft=base_id not in {sent_id, *asked_to_sign})
+
+
+def _get_first_revision(session: Session, view: RoundView, member_id: str) -> str:
+    """Return the id of the round's revision at the time when the member was put on its roll."""
+    added_at = view.amendments and session.get_one(RollEntry, (view.id, member_id)).added_at
+    earlier = [change.revision_id for change in view.amendments if added_at and change.at < added_at]
+    return earlier[-1] if earlier else view.opened_revision_id
 
 
 def get_unseen_changes(
-    session: Session, act: Actor, view: RoundView, member_id: str, approved_id: str | None
+    session: Session, act: Actor, view: RoundView | Stage, member_id: str, approved_id: str | None
 ) -> UnseenChanges | None:
     if approved_id is not None:
         return _compare_revisions(session, view, approved_id, was_approved=True)
@@ -73,7 +86,7 @@ def get_unseen_changes(
 
 def _compare_revisions(
     session: Session,
-    view: RoundView,
+    view: RoundView | Stage,
     base_id: str,
     *,
     read_at: datetime | None = None,
@@ -84,10 +97,7 @@ def _compare_revisions(
     old, new = drafting.load_revision(session, base_id), drafting.load_revision(session, view.revision_id)
     if old.number > new.number:
         return None
-    changes = {
-        code: redline.group_redline_rows(redline.compare_documents(old.document, new.document, code))
-        for code in new.document.languages
-    }
+    changes = redline.compare_languages(old.document, new.document)
     revisions = reversed(drafting.load_letter(session, view.letter_id).revisions)
     notes = tuple(
         revision.note

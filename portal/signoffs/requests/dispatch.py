@@ -21,6 +21,7 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LANGUAGES, msg
 from portal.core.ids import new_id
+from portal.drafting.sent_drafts import record_sent_drafts
 from portal.drafting.service import load_letter
 from portal.identity import service as identity
 from portal.identity.login.emailed_codes import MAX_WRONG_CODES
@@ -487,6 +488,7 @@ def _new_request(act: Actor, stage: Stage, **columns: object) -> SignatureReques
 def _store(session: Session, act: Actor, rows: Sequence[SignatureRequest]) -> None:
     session.add_all(rows)
     session.flush()
+    record_sent_drafts(session, ((row.draft_id, row.member_id) for row in rows if row.draft_id))
     record_letter_sent(session, act, [row.member_id for row in rows])
     for row in rows:
         payload = {"round": row.round_id, "member": row.member_id, "for_works": row.for_works}

@@ -280,11 +280,7 @@ def build_option_keys(options: campaigns.LetterOptions, brief: Mapping[str, Any]
     return {key: value for key, value in (("presentation", presentation), ("contact", contact)) if value}
 
 
-def get_campaign_assurance(session: Session, campaign_id: str) -> Assurance:
-    """Return the assurance level that a round opened now in this campaign would have."""
-    if campaigns.is_strict(session, campaign_id):
-        return Assurance.strict
-    return members.get_association(session).assurance
+get_campaign_assurance = campaigns.get_campaign_assurance
 
 
 def get_assurance(frame: Mapping[str, Any]) -> Assurance:

@@ -151,7 +151,7 @@ def test_reply_is_visible_only_to_readers_of_parent_comment(scenario):
             )
         ).all()
     assert len(messages) == 1
-    assert "We see." not in messages[0].context
+    assert "We see." in messages[0].context
 
 
 @pytest.mark.variation

@@ -119,7 +119,7 @@ def test_accepting_outdated_proposal_shows_both_texts(app, scenario):
     )
     response = submit(staff, f"/proposals/{proposal.id}/accept", on=passage_url(scenario))
     assert response.status_code == 409
-    assert "Ours." in response.text
+    assert "<ins>Ours</ins>" in response.text
     assert text.replace("the", "some", 1) in response.text
 
 

@@ -22,6 +22,7 @@ from portal.drafting.images import store_images
 from portal.drafting.imports.docx import read_docx
 from portal.drafting.text.document import Block, BlockKind
 from portal.drafting.text.plain_text import append_to_body
+from portal.drafting.visibility import SharingMode
 from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
 from tests.application.html_checks import page, text_of
@@ -30,6 +31,8 @@ from tests.conftest import make_actor
 from tests.drafting.docx.word_editor import WordSimulator, read_part, repack_docx
 from tests.drafting.docx.word_letter import make_image
 from tests.signoffs.scenario import DUE, LATER, SignoffScenario, build_scenario
+from tests.support.scenarios.comments import set_sharing
+from tests.support.scenarios.shared_draft import read_form
 
 
 @pytest.fixture
@@ -77,7 +80,7 @@ def test_member_downloads_the_image_and_sees_that_replacing_it_is_not_imported(a
     data = client.get(f"/revisions/{revision.id}.docx").data
     assert read_part(data, "word/media/image1.png") == file
     response = upload(client, revision, repack_docx(data, {"word/media/image1.png": file + b"!"}))
-    assert "Costs by year An image was added or changed." in text_of(page(client.get(response.location).text))
+    assert "Costs by year[An image was added or changed." in text_of(page(client.get(response.location).text))
 
 
 @pytest.mark.integration
@@ -191,3 +194,32 @@ def test_staff_accept_a_whole_file_from_the_comments_page(app, scenario, revisio
     assert "Accept all 2 changes" in html
     submit(staff, re.search(r"/proposals/\w+/accept", html)[0], on=url, whole_file="yes")
     assert [item.state for item in list_contributions(scenario.staff, revision)[0]] == ["accepted"] * 2
+
+
+@pytest.mark.parametrize("by_staff", [False, True])
+def test_returned_file_reaches_staff_whole_and_with_its_source(app, scenario, revision, by_staff):
+    author, competitor = scenario.signatories.values()
+    set_sharing(scenario, SharingMode.at_once)
+    client = client_of(app, scenario.staff if by_staff else author)
+    word = WordSimulator(client.get(f"/revisions/{revision.id}.docx").data)
+    word.remark("This letter concerns", "Is this so?")
+    word.remark("promptly", "Too slow. " * 500 + "The end.")
+    word.replace("Our concerns", "Findings")
+    data = word.save()
+    recipient = re.search(rb"LetterRecipient.*?<w:t[ >][^<]*", body := read_part(data, "word/document.xml"))[
+        0
+    ]
+    data = repack_docx(data, {"word/document.xml": body.replace(recipient, recipient + b" Mirage OpCo")})
+    preview = client.get(upload(client, revision, data, "Aozora.docx").location)
+    url, values = read_form(preview, "Submit selected items")
+    values["take"] = re.findall(r'name="take" value="([^"]+)" checked', preview.text)
+    assert client.post(url, data=values | {"audience": "participants"}).status_code == 303
+    shown = client_of(app, scenario.staff).get(f"/drafts/{scenario.letter_id}/comments").text
+    for text in ("<ins>Findings</ins>", "Mirage OpCo", "The end.", "Aozora.docx · Ren Aoki"):
+        assert text in shown
+    shared = [thread.comments[0] for thread in list_contributions(competitor, revision)[1]]
+    assert [(comment.text, comment.source) for comment in shared] == (
+        [] if by_staff else [("Is this so?", "")]
+    )
+    rules = client_of(app, scenario.staff).get(f"/campaigns/{scenario.campaign_id}/discussion").text
+    assert ("names their companies on those too" in rules) is not by_staff

@@ -1,0 +1,105 @@
+"""Deciding on a proposal never loses another change."""
+
+import re
+
+import pytest
+from hypothesis import HealthCheck, given, settings
+from hypothesis import strategies as st
+
+from tests.signoffs.scenario import build_scenario
+from tests.support.scenarios.shared_draft import SharedDraft, read_form
+
+SENTENCE = "We ask you to stop using the works of our members without their consent."
+TOPICS = ("films and their scripts", "games with original music")
+SLOTS = ("first", "second", "third")
+
+
+@pytest.fixture
+def draft(app):
+    return SharedDraft(app, build_scenario(3)).start(SENTENCE, "Please reply in writing.")
+
+
+def test_accept_with_changes_keeps_changes_accepted_before_and_while_it_is_open(draft):
+    first, second, third = map(draft.propose, ({"ask": "urge"}, {"using": "copying"}, {"consent": "leave"}))
+    assert draft.decide(f"{first}/accept").location == f"{draft.path}/comments#item-1"
+    page = draft.staff.get(f"{second}/adapt")
+    assert draft.decide(f"{third}/accept").location == f"{draft.path}/comments#item-2"
+    stale = draft.submit(page, "Accept wording", old="our", new="all")
+    assert stale.status_code == 409
+    draft.submit(stale, "Accept wording")
+    assert "We urge you to stop copying the works of all members without their leave." in draft.text
+
+
+def test_deleting_an_edited_paragraph_shows_the_edit_and_asks(draft):
+    removal = draft.propose({}, kind="remove")
+    draft.decide(draft.propose({"ask": "urge"}) + "/accept")
+    question = draft.decide(f"{removal}/accept")
+    assert "<ins>urge</ins>" in question.text
+    assert "We urge" in draft.text
+    draft.submit(question, "Delete the paragraph and its changes")
+    assert "We urge" not in draft.text
+
+
+def test_rewritten_paragraph_is_shown_instead_of_being_called_deleted(draft):
+    late = draft.propose({"ask": "urge"})
+    draft.decide(draft.propose({SENTENCE: "Copying must end."}) + "/accept")
+    assert (
+        read_form(draft.decide(f"{late}/accept"), "Accept wording")[1]["text"].strip() == "Copying must end."
+    )
+
+
+def read_words(text):
+    """Return the changeable words of the generated letter, by slot. Each is its slot, "v" and a version."""
+    words = re.findall(r"(([a-z]+\d)v\w+)", text)
+    assert len(words) == len({slot for _, slot in words})
+    return {slot: word for word, slot in words}
+
+
+@pytest.mark.integration
+@settings(max_examples=15, deadline=None, suppress_health_check=list(HealthCheck))
+@given(
+    steps=st.lists(
+        st.tuples(
+            st.sampled_from(["accept", "adapt", "edit", "reject"]),
+            st.integers(0, 1),
+            st.lists(st.sampled_from(SLOTS), min_size=1, max_size=2, unique=True),
+            st.booleans(),
+        ),
+        min_size=4,
+        max_size=7,
+    )
+)
+def test_accepted_words_stay_until_a_later_action_changes_them(draft, steps):
+    """Each step is an action, a paragraph, the words to change, and whether its page was opened early."""
+    draft.start(
+        *(
+            " ".join(f"The {slot} concern is {slot}{n}v0 for {topic}." for slot in SLOTS)
+            for n, topic in enumerate(TOPICS)
+        )
+    )
+    expected, pending = read_words(draft.text), []
+    for number, (action, paragraph, names, is_early) in enumerate(steps, 1):
+        wanted = {f"{name}{paragraph}": f"{name}{paragraph}v{number}" for name in names}
+        changes = {f"{slot}v0": word for slot, word in wanted.items()}
+        url = draft.propose(changes, company=number % 3, paragraph=paragraph)
+        path = f"{draft.path}/edit" if action == "edit" else f"{url}/adapt"
+        pending.append((action, url, wanted, path, draft.staff.get(path) if is_early else None))
+    for action, url, wanted, path, early_page in pending:
+        fitting = {slot: word for slot, word in wanted.items() if expected[slot].endswith("v0")}
+        page = early_page or draft.staff.get(path)
+        if action == "reject":
+            draft.decide(f"{url}/decline", reason="No, thank you.")
+        elif action == "accept":
+            expected |= wanted if draft.decide(f"{url}/accept").status_code == 303 else {}
+        elif action == "edit":
+            slot, word = next(iter(wanted.items()))
+            shown = read_words(read_form(page, "Save")[1]["text_en"])[slot]
+            expected |= (
+                {slot: word} if draft.submit(page, "Save", "text_en", shown, word).status_code == 303 else {}
+            )
+        else:
+            response = draft.submit(page, "Accept wording", old="The first", new="The first real")
+            if response.status_code == 409:
+                draft.submit(response, "Accept wording")
+            expected |= fitting
+        assert read_words(draft.text) == expected

@@ -1,0 +1,84 @@
+"""What companies and staff are shown when a letter is sent again, and when staff reply."""
+
+import pytest
+
+from portal import db
+from portal.drafting import service as drafting
+from portal.drafting import working_copy
+from portal.drafting.discussion import comments
+from portal.drafting.visibility import Audience
+from tests.application.small_app import client_of
+from tests.sending.link_visitor import JANE, YAMADA, Visitor, circulate, read_mail
+from tests.signoffs.requests.helpers import configure
+
+ONLY_ACME = f"ACME, Jane Smith, {JANE}"
+
+
+def list_insertions(visitor):
+    return [text.strip() for text in visitor.page.xpath("//*[@id='changes']//ins/text()")]
+
+
+def test_company_sees_changes_since_the_last_draft_that_it_was_sent(app, office):
+    circulate(office, ONLY_ACME)
+    office.edit("keep", "leave")
+    circulate(office)
+    assert list_insertions(Visitor(app)) == ["leave"]
+    assert "keep" not in Visitor(app, YAMADA).text
+    office.edit("Please", "Kindly")
+    circulate(office, ONLY_ACME)
+    office.edit("they are", "they were")
+    circulate(office)
+    assert list_insertions(Visitor(app).start_session()) == ["were"]
+    assert list_insertions(Visitor(app, YAMADA)) == ["Kindly", "were"]
+    office.send()
+    assert list_insertions(Visitor(app)) == []
+
+
+@pytest.mark.variation
+def test_published_revision_counts_as_sent(app, office):
+    circulate(office)
+    for version, (old, new) in enumerate([("keep", "leave"), ("Please", "Kindly")]):
+        office.edit(old, new)
+        copy = db.read(working_copy.get_working_copy, office.staff, letter_id=office.letter.id)
+        db.run(
+            working_copy.publish_revision,
+            office.staff,
+            letter_id=office.letter.id,
+            versions={"en": copy["en"].version},
+            note=f"Change {version}.",
+        )
+        assert list_insertions(Visitor(app)) == [new]
+
+
+def test_change_to_one_language_is_shown_to_staff_and_to_readers_of_the_other(app, office):
+    office.add_translation("ja")
+    circulate(office)
+    office.edit("keep", "leave")
+    review = client_of(app, office.staff).get(f"/drafts/{office.letter.id}/review").text
+    assert "<ins>leave</ins>" in review
+    assert "Only the English text has changed." in review
+    office.send()
+    signer = Visitor(app, YAMADA)
+    assert list_insertions(signer.open(f"{signer.link}?text=ja")) == ["leave"]
+
+
+def test_email_quotes_each_reply_that_the_author_can_read_except_at_strict(app, office):
+    circulate(office)
+    author = Visitor(app).start_session().press("Add comment", comment="Why now?")
+    assert "held for review" not in author.text
+    revision = db.fetch(drafting.load_letter, office.letter.id).latest
+    (thread,) = db.read(comments.list_threads, office.staff, revision_id=revision.id)
+
+    def reply(parent, text, audience=Audience.participants):
+        return db.run(
+            comments.reply_to_comment, office.staff, comment_id=parent.id, text=text, audience=audience
+        )
+
+    first = reply(thread, "The review starts in May.")
+    assert "The review starts in May." in read_mail(JANE)[-1]
+    reply(first, "More detail. " * 200 + "Unquoted.")
+    assert "More detail." in read_mail(JANE)[-1]
+    reply(reply(first, "Unquoted note.", Audience.staff), "Unquoted answer to the note.")
+    configure(assurance="strict")
+    reply(first, "Unquoted at Strict.")
+    assert "Unquoted" not in "".join(read_mail(JANE))

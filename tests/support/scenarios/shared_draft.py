@@ -1,0 +1,66 @@
+"""Staff and companies who work on one draft through its pages."""
+
+import lxml.html
+
+from portal import db
+from portal.drafting import service as drafting
+from portal.drafting import working_copy
+from portal.drafting.discussion import proposals
+from portal.drafting.imports.reader import import_text
+from portal.drafting.imports.service import create_imported_letter
+from tests.application.small_app import client_of
+from tests.support.signing import read_submission
+
+
+def read_form(response, label, within=""):
+    """Return the URL and the values that the button *label* would submit."""
+    page = lxml.html.fromstring(response.text)
+    return read_submission(page.xpath(f"//main{within}//button[normalize-space()=$label]", label=label)[0])
+
+
+class SharedDraft:
+    """The browsers of a `SignoffScenario`'s staff and companies. `start` gives them a new draft."""
+
+    def __init__(self, app, scenario):
+        self.scenario, self.staff = scenario, client_of(app, scenario.staff)
+        self.companies = [client_of(app, actor) for actor in scenario.signatories.values()]
+
+    def start(self, *paragraphs):
+        act, imported = self.scenario.staff, import_text("\n\n".join(["# Fees", *paragraphs]), markdown=True)
+        letter = db.run(create_imported_letter, act, campaign_id=self.scenario.campaign_id, imported=imported)
+        self.id, self.path = letter.id, f"/drafts/{letter.id}"
+        versions = {"en": self._load_copy().version}
+        revision = db.run(working_copy.publish_revision, act, letter_id=self.id, versions=versions, note="")
+        self.revision = db.fetch(drafting.load_revision, revision.id)
+        return self
+
+    def _load_copy(self):
+        return db.read(working_copy.get_working_copy, self.scenario.staff, letter_id=self.id)["en"]
+
+    @property
+    def text(self):
+        return self._load_copy().text
+
+    def propose(self, replacements, *, company=0, paragraph=0, kind="reword"):
+        """Propose a change, and return the start of its URLs."""
+        (section,), client = self.revision.document.sections["en"], self.companies[company]
+        page = client.get(
+            f"/revisions/{self.revision.id}/passages/{section.id}/{section.blocks[paragraph].id}"
+        )
+        url, values = read_form(page, "Submit proposal")
+        for old, new in replacements.items():
+            values["en-text"] = values["en-text"].replace(old, new)
+        assert client.post(url, data=values | {"en-kind": kind}).status_code == 303
+        listed = db.read(proposals.list_proposals, self.scenario.staff, revision_id=self.revision.id)
+        return f"/proposals/{listed[-1].id}"
+
+    def decide(self, url, **fields):
+        """Submit the form for *url* in the list of comments."""
+        page = lxml.html.fromstring(self.staff.get(f"{self.path}/comments").text)
+        _, values = read_submission(page.xpath("//form[@action=$url]//button", url=url)[0])
+        return self.staff.post(url, data=values | fields)
+
+    def submit(self, page, label, field="text", old="", new=""):
+        """Replace *old* in a field of the open *page*, and press *label*."""
+        url, values = read_form(page, label)
+        return self.staff.post(url, data=values | {field: values.get(field, "").replace(old, new)})
