@@ -13,7 +13,8 @@ down_revision = "0109"
 def upgrade() -> None:
     comment = "the file it was imported from, and its author there"
     op.add_column(
-        "letter_comment", sa.Column("source", sa.Text, nullable=False, server_default="", comment=comment)
+        "letter_comment",
+        sa.Column("source", sa.Text, nullable=False, server_default=sa.text("''"), comment=comment),
     )
     op.create_table(
         "sent_draft",

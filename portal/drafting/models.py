@@ -270,7 +270,7 @@ class Comment(_ContributionMixin, Base):
     quote: Mapped[str] = mapped_column(sa.Text, comment="the quoted text; empty: the whole passage")
     text: Mapped[str] = mapped_column(sa.Text)
     source: Mapped[str] = mapped_column(
-        sa.Text, server_default="", comment="the file it was imported from, and its author there"
+        sa.Text, server_default=sa.text("''"), comment="the file it was imported from, and its author there"
     )
     withdrawn_at: Mapped[datetime | None] = mapped_column(Instant)
     state: Mapped[ThreadState] = mapped_column(

@@ -137,11 +137,13 @@ def capture_form() -> SavedForm | None:
     """Capture the current request's form. Return None for a safe method or an unreadable form."""
     if request.method in SAFE_METHODS:
         return None
+    # The field ``resumes`` skips the confirmation after signing in, so another site must not supply it.
+    is_own_form = request.origin == request.host_url.rstrip("/")
     try:
         fields = tuple(
             (name, value)
             for name, value in request.form.items(multi=True)
-            if is_preserved(request.endpoint, name)
+            if is_preserved(request.endpoint, name) and (is_own_form or name != "resumes")
         )
         has_files = any(file.filename for file in request.files.values())
     except (HTTPException, UnicodeError):

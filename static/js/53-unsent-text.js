@@ -4,13 +4,30 @@ let submitted = null;
 
 // A rich-text field, which has a language, starts with the letter's wording. The others start empty.
 const isEdited = (field) => field.value.trim() !== (field.lang ? field.defaultValue.trim() : "");
+const listEdited = (root) => [...root.querySelectorAll("[data-guards-text] :is(textarea, [name$=_document])")].filter(isEdited);
+const isSent = (form) => form === submitted || (form.dataset.proposal && submitted?.dataset.proposal);
+
+// A paragraph has a proposal form for each language. Submitting one sends all that were filled in.
+const proposals = [...document.querySelectorAll("form[data-proposal]")];
+for (const form of proposals) {
+  form.addEventListener("formdata", ({ formData }) => {
+    for (const other of proposals) {
+      const isFilled = listEdited(other).length || "edited" in other.dataset || other.querySelector("[value=remove]:checked");
+      if (other === form || !isFilled) continue;
+      for (const field of other.querySelectorAll(`[name^="${other.dataset.proposal}-"]`)) {
+        if (field.type !== "radio" || field.checked) formData.set(field.name, field.value);
+      }
+    }
+  });
+}
 
 window.addEventListener("submit", (event) => {
   if (!event.defaultPrevented && event.target.method !== "dialog") submitted = event.target;
 });
 window.addEventListener("beforeunload", (event) => {
-  const fields = [...document.querySelectorAll("[data-guards-text] :is(textarea, [name$=_document])")];
-  const losesText = fields.some((field) => field.form !== submitted && isEdited(field));
+  const losesText = listEdited(document).some((field) => !isSent(field.form));
   if (losesText || (!submitted && document.querySelector("[data-unsent]"))) event.preventDefault();
   submitted = null;
 });
+
+document.querySelector("form[data-resumes] button[type=submit]")?.click();

@@ -68,8 +68,6 @@ def test_concurrent_draft_edits_are_merged_without_loss(browser: Browser, portal
     sakura.page.fill("[type=password]", PASSWORD)
     sakura.clicks("Sign in")
     sakura.enters_totp_code()
-    expect(sakura.page.get_by_role("button", name="Resubmit form")).to_be_in_viewport()
-    sakura.clicks("Resubmit form")
     sakura.sees("Kaede went on.", "Draft saved")
     write_paragraph(sakura, "Text in English", "Sakura finished.", at_the_end=True)
 
@@ -84,7 +82,7 @@ def test_concurrent_draft_edits_are_merged_without_loss(browser: Browser, portal
         "Kaede wrote this.",
         "Sakura went on.",
         "Kaede went on.",
-        "Sakura finished.",
+        "Sakura finished. At last.",
     ):
         assert copy["en"].text.count(text) == 1
     assert copy["ja"].text.count("さくらが書きました。") == 1

@@ -23,6 +23,7 @@ def test_company_sees_changes_since_the_last_draft_that_it_was_sent(app, office)
     office.edit("keep", "leave")
     circulate(office)
     assert list_insertions(Visitor(app)) == ["leave"]
+    assert "(revised draft)" in read_mail(JANE)[-1]
     assert "keep" not in Visitor(app, YAMADA).text
     office.edit("Please", "Kindly")
     circulate(office, ONLY_ACME)
@@ -82,3 +83,14 @@ def test_email_quotes_each_reply_that_the_author_can_read_except_at_strict(app, 
     configure(assurance="strict")
     reply(first, "Unquoted at Strict.")
     assert "Unquoted" not in "".join(read_mail(JANE))
+
+
+@pytest.mark.variation
+def test_identified_reader_sees_changes_since_the_draft_that_they_commented_on(app, office):
+    circulate(office)
+    author = Visitor(app).start_session().press("Add comment", comment="Why now?")
+    office.edit("keep", "leave")
+    circulate(office)
+    office.send()
+    assert list_insertions(Visitor(app)) == []
+    assert list_insertions(author.open(author.link)) == ["leave"]

@@ -6,17 +6,14 @@ from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.campaigns.service import get_campaign_assurance
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
-from portal.core.assurance import Assurance
 from portal.core.digest import digest_bytes
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
@@ -39,6 +36,7 @@ from portal.drafting.discussion.policy import (
     lock_contribution,
     moderate_contribution,
     notify_author,
+    quote_for_email,
     screen_contribution,
     select_open_count,
 )
@@ -61,9 +59,6 @@ __all__ = [
     "resolve_thread",
     "withdraw_comment",
 ]
-
-_MAX_QUOTED: Final = 1_000
-"""The number of characters of a reply that its email quotes."""
 
 
 @dataclass(frozen=True)
@@ -217,9 +212,7 @@ def _notify_reply(session: Session, act: Actor, reply: Comment, letter: service.
         ):
             return
         row = session.get_one(Comment, row.answers)
-    excerpt = reply.text if len(reply.text) <= _MAX_QUOTED else f"{reply.text[:_MAX_QUOTED]}…"
-    is_standard = get_campaign_assurance(session, letter.campaign_id) is Assurance.standard
-    context = {"reply": excerpt} if is_standard else {}
+    context = {"reply": quote_for_email(session, letter, reply.text)}
     notify_author(
         session, act, row, template="drafting/answered", about=reply.id, letter=letter, context=context
     )

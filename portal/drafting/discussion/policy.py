@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Any, TypeVar
 
 import sqlalchemy as sa
@@ -15,6 +16,7 @@ from portal.campaigns import service as campaigns
 from portal.campaigns.member_emails import LinkHolder, list_link_holders, notify_people
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
+from portal.core.assurance import Assurance
 from portal.core.digest import digest_bytes
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
@@ -29,6 +31,7 @@ from portal.drafting.models import (
     Letter,
     Proposal,
     ProposalState,
+    Revision,
     ThreadState,
     WordingDecision,
     WordingHold,
@@ -51,6 +54,7 @@ from portal.members import service as members
 
 MAX_COMMENT_LENGTH = 4_000
 """Maximum length of a comment or reason, in characters."""
+_MAX_QUOTED_LENGTH = 1_000
 
 Row = TypeVar("Row", Comment, Proposal)
 
@@ -229,6 +233,25 @@ def query_contributions(letter_id: str) -> sa.Executable:
     ).subquery()
     totals = sa.func.count().label("number"), sa.func.max(contributions.c.written_at).label("last")
     return sa.select(contributions.c.member_id, *totals).group_by(contributions.c.member_id)
+
+
+def find_last_discussed(session: Session, letter_id: str, member_id: str) -> tuple[str, datetime] | None:
+    """Return the id of the newest revision that a member wrote about, and when it did. No access check."""
+    written = (
+        sa.select(Revision.number, model.revision_id, model.written_at)
+        .join(model, model.revision_id == Revision.id)
+        .where(model.letter_id == letter_id, model.member_id == member_id)
+        for model in (Comment, Proposal)
+    )
+    row = session.execute(sa.union_all(*written).order_by(sa.desc("number")).limit(1)).first()
+    return (row.revision_id, row.written_at) if row else None
+
+
+def quote_for_email(session: Session, letter: LetterView, text: str) -> str:
+    """Return as much of *text* as an email may quote. At Strict assurance, that is nothing."""
+    if campaigns.get_campaign_assurance(session, letter.campaign_id) is Assurance.strict:
+        return ""
+    return text if len(text) <= _MAX_QUOTED_LENGTH else f"{text[:_MAX_QUOTED_LENGTH]}…"
 
 
 def load_uncleared_holds(session: Session, ids: Sequence[str]) -> dict[str, str]:

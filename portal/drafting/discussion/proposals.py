@@ -28,6 +28,7 @@ from portal.drafting.discussion.policy import (
     lock_contribution,
     moderate_contribution,
     notify_author,
+    quote_for_email,
     screen_contribution,
 )
 from portal.drafting.discussion.proposal_queries import (
@@ -55,6 +56,7 @@ from portal.drafting.text.edits import (
     rebase_change,
     skip_blocks,
 )
+from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.plain_text import ParsedText
 from portal.drafting.text.validation import check_block_text, check_heading_text
 from portal.drafting.visibility import Audience
@@ -384,7 +386,10 @@ def _notify_decision(
     require_shareable(
         session, letter.campaign_id, "reason", row.answer, find_only_reader(session, row), act=act
     )
-    context = {"outcome": row.state.value, "reason": row.answer, "count": count}
+    published = get_language_text(service.load_revision(session, row.revision_id).document, row.language)
+    wording = to_plain_text(get_source_after_change(published, change_from_json(row.change)))
+    proposed = quote_for_email(session, letter, wording) if count == 1 else ""
+    context = {"outcome": row.state.value, "reason": row.answer, "count": count, "proposed": proposed}
     notify_author(
         session, act, row, template="drafting/decided", about=row.id, letter=letter, context=context
     )

@@ -10,10 +10,12 @@ from typing import Any
 from flask import render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
+from sqlalchemy.orm import Session
 from wtforms import RadioField, TextAreaField
 from wtforms.validators import DataRequired, Length, Optional
 
 from portal import db
+from portal.core.actor import Actor
 from portal.core.errors import NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
@@ -151,28 +153,44 @@ def comment(revision_id: str, section_id: str, block_id: str) -> ResponseReturnV
 
 @route(bp, f"{_PASSAGE_PATH}/proposals/<code>", Permission.comment_write, methods=("POST",))
 def propose(revision_id: str, section_id: str, block_id: str, code: str) -> ResponseReturnValue:
-    """Propose a change to the passage in the language *code*."""
+    """Propose a change to the passage in the language *code*, and in any other whose form was sent along."""
     act, place = current_actor(), parse_passage_location(section_id, block_id)
     revision = db.read(service.get_revision, act, revision_id=revision_id)
-    source = passages.get_passage(revision.document, code, place).source
-    form = ProposeForm(prefix=f"{code}-").set_audience_choices(get_letter_rules(revision.letter_id))
-    if form.validate_on_submit():
-        with form.catch_errors(ValidationError, inline=False):
-            (created,) = db.run(
-                proposals.create_proposals,
-                act,
-                revision_id=revision_id,
-                language=code,
-                changes=[
-                    _continue_list(
-                        passages.get_language_text(revision.document, code), form.change(place, source)
-                    )
-                ],
-                reason=form.reason.data or "",
-                audience=Audience(form.audience.data),
-            )
-            return _confirm_submission(revision_id, section_id, block_id, is_held=created.is_held)
-    return _render_page(revision_id, place, propose_forms={code: form}, problems=form.problems)
+    passages.get_passage(revision.document, code, place)
+    forms = {
+        other: ProposeForm(prefix=f"{other}-").set_audience_choices(get_letter_rules(revision.letter_id))
+        for other in revision.document.languages
+        if other == code or f"{other}-text" in request.form
+    }
+    if all(form.validate_on_submit() for form in forms.values()):
+        with forms[code].catch_errors(ValidationError, inline=False):
+            is_held = db.run(_create_proposals, act, revision=revision, place=place, forms=forms)
+            return _confirm_submission(revision_id, section_id, block_id, is_held=is_held)
+    return _render_page(revision_id, place, propose_forms=forms, problems=forms[code].problems)
+
+
+def _create_proposals(
+    session: Session,
+    act: Actor,
+    *,
+    revision: service.RevisionView,
+    place: PassageLocation,
+    forms: Mapping[str, ProposeForm],
+) -> bool:
+    """Create the proposal of each language's form. Return True if any is held for counsel."""
+    created: list[proposals.ProposalView] = []
+    for code, form in forms.items():
+        change = form.change(place, passages.get_passage(revision.document, code, place).source)
+        created += proposals.create_proposals(
+            session,
+            act,
+            revision_id=revision.id,
+            language=code,
+            changes=[_continue_list(passages.get_language_text(revision.document, code), change)],
+            reason=form.reason.data or "",
+            audience=Audience(form.audience.data),
+        )
+    return any(proposal.is_held for proposal in created)
 
 
 def _confirm_submission(

@@ -305,7 +305,7 @@ def sign_in_needed(error: SignInRequiredError) -> ResponseReturnValue:
 def offer_to_resubmit(error: CSRFError) -> ResponseReturnValue:
     """Let a user resubmit the portal's own form from a tab that is older than their session.
 
-    Nothing is processed until they do. A form from another origin is rejected outright.
+    Nothing is processed until it is resubmitted. A form from another origin is rejected outright.
     """
     is_own_form = request.origin == request.host_url.rstrip("/") and request.form.get("csrf_token")
     saved_form = capture_form() if is_own_form and current_user.is_authenticated else None
@@ -315,7 +315,7 @@ def offer_to_resubmit(error: CSRFError) -> ResponseReturnValue:
 
 
 def render_resubmit_page(again: SavedForm, entered: identity.SessionGrant) -> ResponseReturnValue:
-    """Show the preserved form *again* for the user to resubmit. Nothing is submitted automatically."""
+    """Show the preserved form *again* for the user to resubmit. Only a draft's text resumes by itself."""
     seat_id = dict(again.fields).get(SEAT_FIELD)
     if seat_id:
         act = replace(current_actor(), person_id=entered.person_id)

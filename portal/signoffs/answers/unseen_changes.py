@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
+from portal.drafting.discussion.policy import find_last_discussed
 from portal.drafting.sent_drafts import select_sent_drafts
 from portal.drafting.text import redline
 from portal.members.member_merge import list_company_ids
@@ -26,8 +27,8 @@ class UnseenChanges:
     """The changes since revision ``number``, by language, and the ``notes`` that give their reasons.
 
     That revision is the last one that the member approved (``was_approved``), or else the last one that the
-    user read (at ``read_at``), or else the last one that the member was asked to sign or to comment
-    on (``was_draft``).
+    user read or the member commented on (at ``read_at``), or else the last one that the member was asked to
+    sign or to comment on (``was_draft``).
     """
 
     number: int
@@ -77,9 +78,10 @@ def get_unseen_changes(
 ) -> UnseenChanges | None:
     if approved_id is not None:
         return _compare_revisions(session, view, approved_id, was_approved=True)
-    if (
-        read := read_confirmations.get_last_read_revision(session, act, letter_id=view.letter_id)
-    ) is not None:
+    if isinstance(view, RoundView) and view.revision_number == 1:
+        return None
+    confirmed = read_confirmations.get_last_read_revision(session, act, letter_id=view.letter_id)
+    if read := confirmed or find_last_discussed(session, view.letter_id, member_id):
         return _compare_revisions(session, view, read[0], read_at=read[1])
     return get_changes_since_last_round(session, view, member_id)
 

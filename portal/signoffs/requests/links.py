@@ -424,6 +424,7 @@ def _describe_stage(session: Session, stage: Stage, purpose: Purpose) -> dict[st
         "original": stage.round and stage.round.frame.get("supplements"),
         "reminder": purpose is Purpose.remind,
         "revised": is_repeated,
+        "is_new_draft": is_revised and stage.round is None,
         "exhibits_changed": "exhibits" in changed,
         "recipients_changed": "addressee" in changed,
         "link_only": purpose is Purpose.link,

@@ -17,6 +17,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.discussion.policy import build_passage_path
+from portal.drafting.discussion.proposal_queries import count_open_by_passage
 from portal.drafting.service import load_letter
 from portal.signoffs.answers import participation
 from portal.signoffs.answers.participation import DraftPage
@@ -179,10 +180,15 @@ def _render(
     )
     form.letter.data = page.stage.letter_id
     form.part.data = form.part.data or request.args.get("part", "")
+    act = current_actor()
+    has_comments = (
+        page.has_joined and page.is_open and act.may(Permission.comment_write) and not _is_for_works(act)
+    )
     html = render_template(
         "signoffs/draft.html",
         answer=SignoffForm().typed_answer,
         page=page,
+        open_counts=db.read(count_open_by_passage, act, revision_id=page.revision.id) if has_comments else {},
         form=form,
         problems=problems,
         here=url,

@@ -213,3 +213,9 @@ def test_paragraph_is_titled_by_its_opening_words(app, scenario):
     assert opening in page.findtext(".//h1")
     page = lxml.html.fromstring(staff.get(comments_url(scenario)).text)
     assert opening in page.findtext(f".//a[@href='{passage_url(scenario)}']")
+
+
+def test_proposals_in_both_languages_are_submitted_together(app, scenario):
+    path, texts = passage_url(scenario), {"en-text": "Shorter.", "ja-text": "短くします。"}
+    submit(client_of(app, get_signatory(scenario)), f"{path}/proposals/ja", on=path, **texts)
+    assert {proposal.after for proposal in list_proposals(scenario)} == set(texts.values())

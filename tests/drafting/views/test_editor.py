@@ -11,6 +11,7 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity import service as identity
+from portal.web.form_recovery import capture_form
 from tests.application.html_checks import ValidatingClient, page, text_of
 from tests.application.small_app import client_of, client_with_new_seat
 from tests.conftest import make_actor
@@ -193,3 +194,14 @@ def test_preview_renders_text_without_saving(app: Flask, scenario: SignoffScenar
     assert get_saved_texts(scenario) == before
     broken = staff.post(url, data={**form, "text_en": "no subject", "preview": "yes"})
     assert "English, line 1: Start the first line with #" in text_of(page(broken.text))
+
+
+@pytest.mark.parametrize(
+    ("origin", "resumes"), [("http://localhost", True), ("https://other.example", False)]
+)
+def test_only_the_portals_own_editor_resumes_after_signing_in(app, origin, resumes):
+    typed = {"resumes": "1", "text": "Old", "text_document": '{"type": "note", "content": [{"text": "New"}]}'}
+    with app.test_request_context("/", method="POST", data=typed, headers={"Origin": origin}):
+        saved = capture_form()
+        assert ("resumes" in dict(saved.fields)) is resumes
+        assert [value for _label, value in saved.filled_fields] == ["New"]
