@@ -1,7 +1,7 @@
 // Replace each text area that has a `data-document` with a rich-text editor.
 import { gapCursor } from "prosemirror-gapcursor";
 import { history } from "prosemirror-history";
-import { EditorState, NodeSelection } from "prosemirror-state";
+import { EditorState, NodeSelection, TextSelection } from "prosemirror-state";
 import { tableEditing } from "prosemirror-tables";
 import { Decoration, DecorationSet, EditorView } from "prosemirror-view";
 import { startAutosave } from "./autosave.js";
@@ -25,6 +25,13 @@ function decorate({ doc }) {
     captions.push(Decoration.node(pos, pos + node.nodeSize, attributes));
   });
   return DecorationSet.create(doc, captions);
+}
+
+/** Select the part of a letter that has the cursor. Text typed over several parts would land in the wrong one. */
+function selectPart({ doc, selection: { $from }, tr }, dispatch) {
+  if (doc.type !== schema.nodes.letter || !$from.depth) return false;
+  dispatch(tr.setSelection(TextSelection.between(doc.resolve($from.start(1)), doc.resolve($from.end(1)))));
+  return true;
 }
 
 function openFootnote(view, pos) {
@@ -51,7 +58,7 @@ function createEditor(doc, attributes, { form, onChange } = {}) {
   const status = element("div", { role: "status" });
   const notes = element("ol", { class: "editor-notes", lang: attributes.lang });
   const view = new EditorView(null, {
-    state: EditorState.create({ doc, plugins: [...createKeyPlugins(shortcuts), history(), gapCursor(), tableEditing()] }),
+    state: EditorState.create({ doc, plugins: [...createKeyPlugins({ ...shortcuts, "Mod-a": selectPart }), history(), gapCursor(), tableEditing()] }),
     attributes: { class: "paper", role: "textbox", "aria-multiline": "true", dir: "auto", ...attributes },
     decorations: decorate,
     scrollThreshold: BAR_HEIGHT,

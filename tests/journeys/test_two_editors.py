@@ -86,6 +86,9 @@ def test_concurrent_draft_edits_are_merged_without_loss(browser: Browser, portal
     ):
         assert copy["en"].text.count(text) == 1
     assert copy["ja"].text.count("さくらが書きました。") == 1
+    sakura.page.keyboard.press("ControlOrMeta+a")
+    sakura.page.keyboard.type("A new body.")
+    expect(sakura.page.locator("[role=textbox][lang=en] .editor-body")).to_have_text("A new body.")
     assert sakura.browser_errors == kaede.browser_errors == []
 
 

@@ -1,5 +1,7 @@
 """What companies and staff are shown when a letter is sent again, and when staff reply."""
 
+import io
+
 import pytest
 
 from portal import db
@@ -7,9 +9,11 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.discussion import comments
 from portal.drafting.visibility import Audience
-from tests.application.small_app import client_of
+from tests.application.small_app import client_of, submit
+from tests.drafting.docx.word_editor import WordSimulator
 from tests.sending.link_visitor import JANE, YAMADA, Visitor, circulate, read_mail
 from tests.signoffs.requests.helpers import configure
+from tests.support.scenarios.shared_draft import read_form
 
 ONLY_ACME = f"ACME, Jane Smith, {JANE}"
 
@@ -94,3 +98,21 @@ def test_identified_reader_sees_changes_since_the_draft_that_they_commented_on(a
     office.send()
     assert list_insertions(Visitor(app)) == []
     assert list_insertions(author.open(author.link)) == ["leave"]
+
+
+def test_file_that_staff_upload_for_a_company_is_its_own_and_it_hears_the_decision(app, office):
+    circulate(office)
+    staff, revision = client_of(app, office.staff), db.fetch(drafting.load_letter, office.letter.id).latest
+    word = WordSimulator(staff.get(f"/revisions/{revision.id}.docx").data)
+    word.replace("keep", "halve")
+    upload = submit(staff, f"/revisions/{revision.id}/word", file=(io.BytesIO(word.save()), "Acme.docx"))
+    url, values = read_form(staff.get(upload.location), "Submit selected items")
+    staff.post(url, data=values | {"sender": office.members["Acme, Inc."]})
+    assert "1 open comment or proposal" in staff.get(f"/drafts/{office.letter.id}/review").text
+    (proposal_id,) = office.column("SELECT id FROM letter_proposal")
+    office.edit("Please", "Kindly")
+    url, values = read_form(staff.get(f"/proposals/{proposal_id}/adapt"), "Accept wording")
+    staff.post(url, data=values | {"text": values["text"].replace("halve", "freeze")})
+    assert "freeze" in read_mail(JANE)[-1]
+    assert "Kindly" not in read_mail(JANE)[-1]
+    assert len(read_mail(YAMADA)) == 1

@@ -345,19 +345,23 @@ def notify_author(
 
     *about* is part of the message's deduplication key.
     """
-    if row.member_id is None or row.written_by is None or row.written_by == act.person_id:
+    if row.member_id is None or not (row.written_by or row.source) or row.written_by == act.person_id:
         return
-    author = address_key(identity.get_people(session, [row.written_by])[row.written_by].email)
     holders = list_link_holders(session, letter.campaign_id, [row.member_id])
     people: list[members.SeatView | LinkHolder] = [
         *members.list_active_seats(session, row.member_id, *Role),
         *sorted(holders, key=lambda holder: holder.letter_id != letter.id),
     ]
+    if row.written_by:
+        emails = [identity.get_people(session, [row.written_by])[row.written_by].email]
+    else:  # Staff uploaded the company's file.
+        emails = [holder.email for holder in holders if not holder.for_works]
+    authors = set(map(address_key, emails))
     path = build_passage_path(row.revision_id, (row.section_id, row.block_id))
     notify_people(
         session,
         act,
-        (person for person in people if address_key(person.email) == author),
+        (person for person in people if address_key(person.email) in authors),
         template=template,
         about=about,
         context={"subject": dict(letter.title), "path": path, **context},

@@ -45,6 +45,7 @@ from portal.drafting.service import LetterView
 from portal.drafting.shared_texts import find_only_reader
 from portal.drafting.text import plain_text
 from portal.drafting.text.alignment import PassageLocation, guess_rewritten_block, track_passage
+from portal.drafting.text.diff import DiffKind, diff_text
 from portal.drafting.text.edits import (
     ChangeKind,
     EditConflict,
@@ -341,7 +342,10 @@ def adapt_proposal(
     _save_working_text(session, act, letter, row.language, apply_changes(working, [adapted]))
     reason = clean_comment_text(reason, "reason", may_be_empty=True)
     _record_decision(session, act, row, ProposalState.adapted, reason, accepted_text=text.strip())
-    _notify_decision(session, act, row, letter)
+    # The rest of the working copy may have other companies' changes, which are not published yet.
+    pieces = diff_text(to_plain_text(source) if change.kind is ChangeKind.reword else "", to_plain_text(text))
+    added = " … ".join(piece.text.strip() for piece in pieces if piece.change is DiffKind.added)
+    _notify_decision(session, act, row, letter, added=quote_for_email(session, letter, added))
 
 
 def decline_proposal(session: Session, act: Actor, *, proposal_id: str, reason: str) -> None:
@@ -381,15 +385,20 @@ def _record_decision(
 
 
 def _notify_decision(
-    session: Session, act: Actor, row: Proposal, letter: LetterView, *, count: int = 1
+    session: Session, act: Actor, row: Proposal, letter: LetterView, *, count: int = 1, added: str = ""
 ) -> None:
-    require_shareable(
-        session, letter.campaign_id, "reason", row.answer, find_only_reader(session, row), act=act
-    )
+    for field, text in (("reason", row.answer), ("text", added)):
+        require_shareable(session, letter.campaign_id, field, text, find_only_reader(session, row), act=act)
     published = get_language_text(service.load_revision(session, row.revision_id).document, row.language)
     wording = to_plain_text(get_source_after_change(published, change_from_json(row.change)))
     proposed = quote_for_email(session, letter, wording) if count == 1 else ""
-    context = {"outcome": row.state.value, "reason": row.answer, "count": count, "proposed": proposed}
+    context = {
+        "outcome": row.state.value,
+        "reason": row.answer,
+        "count": count,
+        "proposed": proposed,
+        "added": added,
+    }
     notify_author(
         session, act, row, template="drafting/decided", about=row.id, letter=letter, context=context
     )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from textwrap import wrap
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission
@@ -14,6 +15,7 @@ from portal.drafting.discussion import proposals
 from portal.drafting.docx.accepted_text import ImportedChange
 from portal.drafting.docx.reader import MAX_COMMENT, DocxImportResult, ImportedComment
 from portal.drafting.docx.tracked_changes import UNKNOWN_AUTHOR
+from portal.drafting.models import Comment, Proposal
 from portal.drafting.text.document import find_unprintable
 from portal.drafting.visibility import Audience
 
@@ -45,15 +47,23 @@ def import_word_edits(
     comments: Sequence[ImportedComment],
     audience: Audience,
     file_name: str,
+    sender_id: str = "",
 ) -> None:
     """Create a proposal for each of *changes* and a comment for each of *comments*.
 
     The uploader is recorded as their author, because author names in a Word file are not verified. Comments
     that staff upload are never shared, because they would appear as the association's own.
+
+    Staff can name the participant that sent the file as *sender_id*. The items are then that company's
+    private ones, and its signer is told of each decision.
     """
     require_permission(act, Permission.comment_write)
+    if sender_id:
+        require_permission(act, Permission.comment_moderate)
+        audience = Audience.staff
+    created: list[proposals.ProposalView | discussion_comments.CommentView] = []
     for language in dict.fromkeys(item.language for item in changes):
-        proposals.create_proposals(
+        created += proposals.create_proposals(
             session,
             act,
             revision_id=revision_id,
@@ -64,7 +74,7 @@ def import_word_edits(
             source=file_name,
         )
     for item in comments:
-        discussion_comments.add_comment(
+        comment = discussion_comments.add_comment(
             session,
             act,
             revision_id=revision_id,
@@ -75,3 +85,7 @@ def import_word_edits(
             audience=Audience.staff if item.is_private or act.is_staff else audience,
             source=" · ".join(filter(None, (file_name, item.by.author))),
         )
+        created.append(comment)
+    for model in (Proposal, Comment) if sender_id else ():
+        rows = sa.update(model).where(model.id.in_([view.id for view in created]))
+        session.execute(rows.values(member_id=sender_id, written_by=None, written_by_name=""))

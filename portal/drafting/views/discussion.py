@@ -21,6 +21,7 @@ from portal.drafting import service
 from portal.drafting.discussion import comments, passages, policy, proposals
 from portal.drafting.discussion.comments import ThreadView
 from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH
+from portal.drafting.discussion.proposal_queries import count_proposed_languages
 from portal.drafting.discussion.proposals import PassageChanged, ProposalView
 from portal.drafting.forms.rich_text import RichTextField
 from portal.drafting.prosemirror import EditorMode
@@ -271,7 +272,7 @@ def accept(proposal_id: str) -> ResponseReturnValue:
 
 def _describe_acceptance(proposal_id: str) -> LazyMessage:
     letter = db.read(proposals.get_proposal_letter, current_actor(), proposal_id=proposal_id)
-    if len(letter.languages) == 1:
+    if len(letter.languages) <= db.fetch(count_proposed_languages, proposal_id):
         return msg("Draft updated.")
     return msg("Draft updated. Check whether the same change is needed in the other languages.")
 

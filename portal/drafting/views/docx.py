@@ -6,19 +6,20 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from itertools import chain
+from operator import itemgetter
 from typing import Any, Final
 
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
-from wtforms import FileField, HiddenField, StringField
+from wtforms import FileField, HiddenField, SelectField
 from wtforms.validators import Length, Regexp
 
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, NotFound, ValidationError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.composition.composer import format_address_with_agent
@@ -37,6 +38,7 @@ from portal.drafting.text.redline import DiffKind, DiffPiece
 from portal.drafting.views.base import bp, is_letter_numbered
 from portal.drafting.views.passage import AudienceForm, get_letter_rules
 from portal.drafting.visibility import Audience
+from portal.members.service import member_names
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import Form
@@ -59,7 +61,7 @@ class WordImportForm(AudienceForm):
 
     file = HiddenField(validators=[Regexp(r"[0-9a-f]{64}\Z")])
     name = HiddenField(validators=[Length(max=200)])
-    sender = StringField(_l("Received from (optional)"), validators=[Length(max=200)])
+    sender = SelectField(_l("Received from (optional)"), choices=[("", "—")], default="")
 
 
 @dataclass(frozen=True)
@@ -157,6 +159,7 @@ def _render_page(act: Actor, revision: RevisionView, form: WordUploadForm) -> st
     import_form = WordImportForm(None, file=file, name=request.args.get("name", "")).set_audience_choices(
         rules
     )
+    import_form.sender.choices += _list_senders(act, revision)
     comments = importer.list_comments(result, revision.document.prevails, act.language) if result else []
     return render_template(
         "drafting/word.html",
@@ -184,6 +187,7 @@ def take_word(revision_id: str) -> ResponseReturnValue:
     act = current_actor()
     revision = db.read(service.get_revision, act, revision_id=revision_id)
     form = WordImportForm().set_audience_choices(get_letter_rules(revision.letter_id))
+    form.sender.choices += _list_senders(act, revision)
     if not form.validate_on_submit():
         return redirect(url_for(".word", revision_id=revision_id), 303)
     digest = f"sha256:{form.file.data}"
@@ -202,11 +206,25 @@ def take_word(revision_id: str) -> ResponseReturnValue:
         changes=changes,
         comments=comments,
         audience=Audience(form.audience.data),
-        file_name=" · ".join(filter(None, (form.sender.data, form.name.data))),
+        file_name=form.name.data,
+        sender_id=form.sender.data,
     )
     get_upload_store().remove(digest)
     message = msg("Proposals added: %(n)s. Comments added: %(m)s.", n=len(changes), m=len(comments))
     return flash_and_redirect(message, ".discussion", letter_id=revision.letter_id)
+
+
+def _list_senders(act: Actor, revision: RevisionView) -> list[tuple[str, str]]:
+    """Return the companies for which the actor can upload a file."""
+    if not act.may(Permission.comment_moderate):
+        return []
+    participants = db.fetch(
+        campaigns.list_participants, db.fetch(service.load_letter, revision.letter_id).campaign_id
+    )
+    names = db.fetch(member_names, [entry.member_id for entry in participants])
+    return sorted(
+        ((key, get_localized_text(name, act.language)) for key, name in names.items()), key=itemgetter(1)
+    )
 
 
 def _read_upload(revision: RevisionView, data: bytes) -> DocxImportResult:

@@ -22,6 +22,7 @@ from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
+from portal.drafting.discussion.comments import count_awaiting_staff
 from portal.drafting.imports.service import list_import_notices, list_remaining_doubts
 from portal.drafting.text.redline import compare_languages
 from portal.drafting.tracked_requests import NumberedRequest, list_requests
@@ -415,6 +416,8 @@ def _describe_letter(act: Actor, letter_review: service.Review) -> dict[str, Any
     return {
         "changes": latest
         and compare_languages(db.fetch(drafting.load_revision, latest.id).document, letter_review.document),
+        "open_comments": letter_review.letter.latest
+        and db.fetch(count_awaiting_staff, letter_review.letter.id),
         "annex_gaps": db.fetch(list_annex_gaps, letter_review),
         "edit": db.read(find_edit, act, letter_id=letter_review.letter.id)
         if letter_review.open_round

@@ -72,10 +72,7 @@ def test_company_that_signed_is_linked_to_changes_since_signing(
     assert f'href="{url}">{SINCE}' in signer.get(f"/revisions/{third}").text
     assert SINCE not in signer.get(f"/revisions/{first}").text
     assert SINCE not in non_signer.get(f"/revisions/{third}").text
-    assert (
-        f'href="{url}">Review changes since you signed'
-        in signer.get(f"/drafts/{scenario.letter_id}/current").text
-    )
+    assert f'href="{url}">View full comparison' in signer.get(f"/drafts/{scenario.letter_id}/current").text
     scenario.open(deadline=datetime.now(UTC) + timedelta(days=7))  # The page shows changes while it is open.
     assert (
         f'value="{url}" formnovalidate>View full comparison'
