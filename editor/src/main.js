@@ -27,10 +27,13 @@ function decorate({ doc }) {
   return DecorationSet.create(doc, captions);
 }
 
-/** Select the part of a letter that has the cursor. Text typed over several parts would land in the wrong one. */
-function selectPart({ doc, selection: { $from }, tr }, dispatch) {
+/** Select the part of a letter that has the cursor, so that new text lands there. Pressing again selects all. */
+function selectPart({ doc, selection, tr }, dispatch) {
+  const { $from } = selection;
   if (doc.type !== schema.nodes.letter || !$from.depth) return false;
-  dispatch(tr.setSelection(TextSelection.between(doc.resolve($from.start(1)), doc.resolve($from.end(1)))));
+  const part = TextSelection.between(doc.resolve($from.start(1)), doc.resolve($from.end(1)));
+  if (part.eq(selection)) return false;
+  dispatch(tr.setSelection(part));
   return true;
 }
 

@@ -231,6 +231,7 @@ def check_lists_and_replacing_everything(sakura):
     editor, keyboard = sakura.page.get_by_role("textbox"), sakura.page.keyboard
     editor.click()
     keyboard.press("Control+a")
+    keyboard.press("Control+a")
     keyboard.press("Backspace")
     place_cursor(editor.locator(".editor-subject"))
     keyboard.type("Fees\nDear Sir,\nOld")
