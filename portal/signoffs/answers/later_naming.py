@@ -55,10 +55,11 @@ def get_naming_options(session: Session, act: Actor, view: RoundView) -> _Option
     return _Options(tuple(answers[key] for key in current), frozenset(namings))
 
 
-def limit_naming(session: Session, act: Actor, *, round_id: str, naming: str) -> None:
+def limit_naming(session: Session, act: Actor, *, round_id: str, naming: str, was_told: bool = False) -> None:
     """Record a more private naming for the company in this case. Its signature and receipt do not change.
 
     Like withdrawing, this needs one signer. A choice that shows no less than the current one does nothing.
+    *was_told* means that the page said that the exhibits will stay.
     Raises `Conflict` for a numbered or abandoned letter, a joint issuer or a company that has not signed.
     """
     binding = step_up_binding(round_id, "naming")
@@ -79,7 +80,11 @@ def limit_naming(session: Session, act: Actor, *, round_id: str, naming: str) ->
     choice_id, at = new_id(), max(act.at, *(signature.at for signature in options.signatures))
     for member_id in {act.member_id or "", *(signature.member_id for signature in options.signatures)}:
         key = {"campaign_id": view.campaign_id, "owner_id": member_id, "request_id": choice_id}
-        session.add(RetainedChoice(**key, naming=chosen, confirmed_at=at))
+        session.add(
+            RetainedChoice(
+                **key, naming=chosen, confirmed_at=at, told_round_id=round_id if was_told else None
+            )
+        )
         session.flush()
         enqueue_mention_report(session, act, view.campaign_id, member_id)
     log.append(

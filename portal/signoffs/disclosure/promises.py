@@ -20,6 +20,7 @@ from portal.members.member_merge import map_merged_ids
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import APPROVALS, Round, Signoff
 from portal.signoffs.requests.models import select_case_letters
+from portal.signoffs.sign_on.models import RetainedChoice
 
 EXHIBITS_NOTICE: Final = digest_of("rensho/exhibits-stay/1")
 """Among the ``passages`` of a signer that was told that staff's exhibits and their images will stay."""
@@ -41,7 +42,7 @@ def map_told_ids(
     """Map the number of each of a frame's *exhibits* to the companies that were told that it will stay.
 
     Any round of the case counts if it had the identical exhibit. A recorded approval's email always says so.
-    Nobody was told about an exhibit that was hidden from them when they signed.
+    Nobody was told about an exhibit that was hidden from them when they signed or narrowed their name.
     """
     if not exhibits:
         return {}
@@ -49,11 +50,17 @@ def map_told_ids(
     approvals = sa.select(Signoff.member_id, Signoff.round_id, Signoff.act, Signoff.at).where(
         Signoff.round_id.in_(list(shown)), Signoff.decision.in_(APPROVALS)
     )
-    told = [
+    told: list[Any] = [
         row
         for row in session.execute(approvals)
         if row.act.get("recorded") or EXHIBITS_NOTICE in row.act.get("passages", ())
     ]
+    narrowings = sa.select(
+        RetainedChoice.owner_id.label("member_id"),
+        RetainedChoice.told_round_id.label("round_id"),
+        RetainedChoice.confirmed_at.label("at"),
+    )
+    told += session.execute(narrowings.where(RetainedChoice.told_round_id.in_(list(shown))))
     return {
         exhibit["number"]: _list_reader_ids(
             session, campaign_id, exhibit, [row for row in told if exhibit in shown[row.round_id]]

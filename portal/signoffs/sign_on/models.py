@@ -97,6 +97,9 @@ class RetainedChoice(Base):
     member_id: Mapped[str | None] = mapped_column(Id, comment="the supporter for which it was accepted")
     naming: Mapped[Naming] = mapped_column(enum_type(Naming, "naming"))
     confirmed_at: Mapped[datetime] = mapped_column(Instant)
+    told_round_id: Mapped[str | None] = mapped_column(
+        Id, comment="the round whose exhibits it was told will stay"
+    )
 
 
 def select_pending_count(letter_id: str) -> sa.Select[int]:

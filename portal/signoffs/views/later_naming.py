@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from flask import render_template
+from flask import render_template, request
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from wtforms import RadioField
@@ -51,6 +51,7 @@ def limit_naming(round_id: str) -> ResponseReturnValue:
                 form.verify_step_up(),
                 round_id=round_id,
                 naming=form.naming.data or "",
+                was_told="exhibits_stay" in request.form,
             )
             return flash_and_redirect(msg("Your choice has been saved."), "signoffs.sign", round_id=round_id)
     page = db.read(load_signing_page, act, source=round_id)
