@@ -49,7 +49,9 @@ def test_corrected_letter_is_issued_two_hours_later_with_its_signatures(start, a
     officer.press("Save and continue")
     officer.axe = ""
     officer.see("3 signatures will be kept")
+    officer.see("With 48 hours for objections, the letter can be issued on")
     officer.fill("Objection period (hours)", "2")
+    officer.see("With 2 hours for objections, the letter can be issued on")
     officer.press("Apply correction")
     for email in SIGNERS:
         journey.mail.take(email, r"\[government\]", subject="Editorial correction")

@@ -257,6 +257,9 @@ def _describe_change(
             *service.get_roll(session, view.id, supporters=True),
         ]
     )
+    typed = parse_form_number(normalize("NFKC", request.values.get("hours", "")).strip())
+    is_chosen = _can_choose_period(view) and _MIN_OBJECTION_HOURS <= typed <= _MAX_OBJECTION_HOURS
+    hours = typed if is_chosen else current_settings().correction_hours
     return {
         "round": view,
         "is_open": view.accepts_answers(act.at),
@@ -265,7 +268,8 @@ def _describe_change(
         "outlook": {
             "kept": sum(answer.consents.corrections for answer in answers.values() if answer.consents),
             "lost": [line.names for line in companies if line.member_id in refusing],
-            "until": act.at + timedelta(hours=current_settings().correction_hours),
+            "hours": hours,
+            "until": max(act.at + timedelta(hours=hours), view.displayed_at(act.at)),
             "can_choose_period": _can_choose_period(view),
         },
     }
