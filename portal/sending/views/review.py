@@ -15,7 +15,6 @@ from werkzeug.datastructures import MultiDict
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.forms import ORDER_LABELS, SIGNATORY_STYLE_LABELS
-from portal.campaigns.recipients import list_address_lines
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, PortalError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
@@ -23,6 +22,7 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.discussion.comments import count_awaiting_staff
+from portal.drafting.docx.inside_address import format_inside_address
 from portal.drafting.imports.service import list_import_notices, list_remaining_doubts
 from portal.drafting.text.redline import compare_languages
 from portal.drafting.tracked_requests import NumberedRequest, list_requests
@@ -33,6 +33,7 @@ from portal.members.registry.ordering import list_member_ids
 from portal.members.views.contacts import decide_name
 from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
+from portal.sending.email_preview import preview_requests
 from portal.sending.forms import CUSTOM_THRESHOLD, NO_THRESHOLD, THRESHOLD_LABELS, ReviewForm
 from portal.sending.review import list_annex_gaps, needs_note
 from portal.sending.signer_notes import list_copied_names, list_kept_names, list_typed_exceptions
@@ -390,6 +391,7 @@ def _render_review(
         editor=editor,
         problems=problems,
         checks=checks,
+        emails=_preview_emails(act, form, letter_review) if editor.complete else {},
         numbered_requests=_read_requests(act, form, letter_review),
         sentence=rule_text,
         is_custom=form.threshold.data == CUSTOM_THRESHOLD,
@@ -410,6 +412,21 @@ def _render_review(
     return page, Conflict.status if stale else editor.status if failed else 200
 
 
+def _preview_emails(
+    act: Actor, form: ReviewForm, letter_review: service.Review
+) -> dict[str, tuple[str, str]]:
+    if "preview_email" not in request.form:
+        return {}
+    return preview_requests(
+        act,
+        letter_review,
+        deadline=form.entered_terms.deadline,
+        message=form.message.data or "",
+        note=form.note.data or "",
+        is_strict=form.strict.data or db.fetch(requests.needs_step_up, letter_review.letter.campaign_id),
+    )
+
+
 def _describe_letter(act: Actor, letter_review: service.Review) -> dict[str, Any]:
     """Return the template's values for the letter's text, recipients and layout."""
     latest = letter_review.is_changed and letter_review.letter.latest
@@ -423,7 +440,10 @@ def _describe_letter(act: Actor, letter_review: service.Review) -> dict[str, Any
         if letter_review.open_round
         else None,
         "needs_note": letter_review.is_changed and db.fetch(needs_note, letter_review.letter.id),
-        "address": list_address_lines({"address": letter_review.frame["addressee"].get("address")}),
+        "address_blocks": dict.fromkeys(
+            format_inside_address(letter_review.frame["addressee"], code)
+            for code in letter_review.document.languages
+        ),
         "signatory_style": SIGNATORY_STYLE_LABELS[
             letter_review.frame.get("presentation", {}).get("signatories", "names")
         ],

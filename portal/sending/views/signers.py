@@ -55,13 +55,15 @@ def signers(letter_id: str) -> ResponseReturnValue:
         offered = [] if stored else db.read(list_typed_signers, act, letter=letter)
         table.add(stored or offered)
     rows = _check_table(act, letter, table)
-    if outdated := [] if form.is_legacy else _replace_former_signers(table, rows, suggestions):
+    outdated = [] if form.is_legacy else _replace_former_signers(table, rows, suggestions)
+    left_out = [] if form.is_legacy else _leave_out_unreachable(table, rows, suggestions)
+    if outdated or left_out:
         rows = _check_table(act, letter, table)
     problems = entries.list_problems
     if len(table.signers) > MAX_SIGNERS:
         problems += (FieldError("", TOO_MANY_SIGNERS),)
     if form.is_continuing and not (
-        problems or form.errors or outdated or _needs_checking(form, entries, rows)
+        problems or form.errors or outdated or left_out or _needs_checking(form, entries, rows)
     ):
         try:
             saved_id = _save_signers(act, letter, table.signers)
@@ -81,6 +83,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
         problems=problems,
         offered=offered,
         outdated=outdated,
+        left_out=left_out,
         emptied=db.fetch(list_emptied_signers, letter.id) if request.method == "GET" else (),
         rows=rows,
         detail_columns=_list_detail_columns(rows),
@@ -116,6 +119,23 @@ def _replace_former_signers(
             table.rows[entry.index].edits |= get_signer_fields(signer)
             outdated.append(listed)
     return outdated
+
+
+def _leave_out_unreachable(
+    table: SignerTable, rows: Sequence[CheckedRow], suggestions: Sequence[Signer]
+) -> list[str]:
+    """Remove the members without any address that were just added in bulk, and return their names."""
+    unreachable = {signer.member_id for signer in suggestions if not signer.email}.difference(
+        request.form.getlist("picked")
+    )
+    left_out = [
+        entry
+        for entry in rows
+        if entry.result in unreachable and not (entry.row.shown or entry.match.signer.email)
+    ]
+    for entry in left_out:
+        table.rows[entry.index].is_removed = True
+    return [entry.match.signer.company for entry in left_out]
 
 
 def _list_detail_columns(rows: Sequence[CheckedRow]) -> list[TableField]:

@@ -1,0 +1,54 @@
+"""Render the request that members would get, for the Review page. Nothing is queued."""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from portal import db
+from portal.core.actor import Actor
+from portal.notifications.content.rendering import render_email
+from portal.notifications.mailer import get_mailer
+from portal.sending.review import Review
+from portal.sending.service import guess_language
+from portal.signoffs.emails import list_recipients
+from portal.signoffs.requests.links import has_two_person_rule
+from portal.signoffs.rounds.frame import has_schedule
+
+
+def preview_requests(
+    act: Actor, review: Review, *, deadline: datetime, message: str, note: str, is_strict: bool
+) -> dict[str, tuple[str, str]]:
+    """Return the subject and text of the first signer's email in each language, without a working link."""
+    mail, frame = get_mailer(), review.frame
+    context = {
+        "association": frame["association"]["names"],
+        "addressees": list_recipients(frame["addressee"]),
+        "subject": review.document.subject,
+        "collects_works": has_schedule(frame),
+        "original": frame.get("supplements"),
+        "revised": bool(review.open_round and not review.letter.supplements),
+        "needs_sign_in": is_strict or db.fetch(has_two_person_rule),
+        "deadline": deadline.isoformat(),
+        "message": message,
+        "note": note,
+        "sender": act.person_name,
+        "reminder": False,
+        "for_works": False,
+        "path": "/sign/…",
+    }
+    first_signers = {
+        guess_language(match.signer_with_language, review.document.languages): match
+        for match in reversed(review.matches)
+    }
+    return {
+        language: render_email(
+            "signoffs/request",
+            language,
+            context
+            | {"member": match.names, "reader": match.signer.name, "is_issuer": match.key in review.issuers},
+            mail,
+            mail.reader(match.signer.email),
+            branding=mail.branding(),
+        )
+        for language, match in first_signers.items()
+    }
