@@ -62,6 +62,7 @@ def record_outcomes(session: Session, act: Actor) -> bool:
         if status.state != "sent":
             row.failed_at = act.at
             _change_state(session, act, row, DeliveryState.failed)
+        if status.state != "sent" or row.note:
             _notify_staff(session, act, row)
     return bool(rows)
 
@@ -72,20 +73,22 @@ def _change_state(session: Session, act: Actor, row: Delivery, state: DeliverySt
 
 
 def _notify_staff(session: Session, act: Actor, row: Delivery) -> None:
-    """Email each member of staff once per failed email, however many letters it had attached."""
+    """Email each member of staff once per failure or bounce, however many letters it had attached."""
     issue = letters.get_issue(session, act, row.issue_id)
     context = {
         "reference": issue.reference,
         "subject": issue.editions[0].projection["subject"],
         "address": row.to_text,
+        "is_partial": row.failed_at is None,
         "reply": None if row.note in {outbox.WITHDRAWN, outbox.RESTORED, DELETED} else row.note,
         "page": f"/campaigns/{issue.campaign_id}/correspondence",
     }
+    bounce = "" if row.failed_at else f":{len((row.note or '').splitlines())}"  # Each adds a line.
     for seat in members.list_active_seats(session, None):
         outbox.enqueue_message(
             session,
             act,
-            key=f"undelivered:{row.message_key}:{seat.id}",
+            key=f"undelivered:{row.message_key}{bounce}:{seat.id}",
             to=seat.email,
             language=seat.language,
             template="correspondence/undelivered",

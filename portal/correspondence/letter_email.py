@@ -277,6 +277,7 @@ def send_letter(
         "note": note,
         "verify_url": draft.issue.editions[0].projection["verify_url"],
         "is_rehearsal": draft.is_rehearsal,
+        "issue_id": issue_id,
         "issue_ids": [enclosure.issue_id for enclosure in draft.enclosures],
     }
     rows = [row for address in (*to, *cc) for row in _queue_copy(session, act, draft, address, context)]

@@ -20,7 +20,7 @@ from portal.members import service as members
 from portal.members.contacts import query_invitees
 from portal.notifications import outbox
 from portal.notifications.declarations import EMAILS
-from portal.notifications.email_states import get_email_state
+from portal.notifications.email_states import REFUSAL_GRACE, get_email_state
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests.obstacles import Obstacle, map_obstacles
 from portal.signoffs.requests.overview import query_signers
@@ -64,6 +64,7 @@ class Signer:
     is_locked: bool = False
     details: tuple[str, ...] = ()
     failed_mailboxes: str | None = None
+    is_refused: bool = False
 
     @property
     def is_undelivered(self) -> bool:
@@ -126,7 +127,7 @@ def get_last_contacts(
             *_find_last_event(
                 line, contribution and contribution.last, reminders, own_signers, mails.values()
             ),
-            lost=_list_undelivered(own_signers, mails),
+            lost=_list_undelivered(own_signers, mails, act.at),
             reminders=reminders,
             signers=own_signers,
             comments=(contribution.number if contribution else 0) if is_consulted else None,
@@ -136,12 +137,12 @@ def get_last_contacts(
 
 
 def _list_undelivered(
-    signers: Iterable[Signer], mails: Mapping[str, outbox.LatestMessage]
+    signers: Iterable[Signer], mails: Mapping[str, outbox.LatestMessage], now: datetime
 ) -> tuple[str, ...]:
     """Return the addresses that the latest email, or the latest request, did not reach."""
     failed = {email for email, mail in mails.items() if mail.state in UNDELIVERED_STATES}
     for signer in signers:
-        if signer.is_undelivered:
+        if signer.is_undelivered or (signer.is_refused and now - (signer.emailed_at or now) >= REFUSAL_GRACE):
             failed.add(signer.email)
         elif signer.email in failed and signer.emailed_at and signer.emailed_at > mails[signer.email].at:
             failed.remove(signer.email)
@@ -235,5 +236,6 @@ def _to_signer(row: Any, **fields: Any) -> Signer:
         row.id and get_email_state(row.id, row.state),
         row.created_at,
         failed_mailboxes=row.failed_mailboxes,
+        is_refused=bool(row.is_refused),
         **fields,
     )

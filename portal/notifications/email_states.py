@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Final
 
 import sqlalchemy as sa
@@ -14,18 +14,33 @@ TEST_INBOX: Final = "test_inbox"
 """The state of an email that was saved as a file instead of being given to a mail server."""
 
 
+REFUSAL_GRACE: Final = timedelta(hours=2)
+"""How long a server may refuse an email before staff are told. Greylisting ends well before."""
+IS_REFUSED: Final = (
+    (Message.state == MessageState.queued)
+    & (Message.attempts > 0)
+    & Message.paused_since.is_(None)
+    & Message.last_error.like("4%")
+)
+"""The condition that the server answered an email's last attempt with a temporary failure (RFC 5321)."""
+
+
 def select_messages() -> sa.Subquery:
     """Return a subquery of all messages, to join by ``key``.
 
     ``failed_mailboxes`` describes the bounces from behind the address of a message that remains sent.
     """
     failed = sa.case((Message.state == MessageState.sent, Message.last_error)).label("failed_mailboxes")
-    return sa.select(Message.id, Message.key, Message.created_at, Message.state, failed).subquery()
+    return sa.select(
+        Message.id, Message.key, Message.created_at, Message.state, failed, IS_REFUSED.label("is_refused")
+    ).subquery()
 
 
 def select_undelivered_addresses(since: datetime) -> sa.Select[str]:
-    """Select the addresses, in lower case, to which an email queued since then has bounced or failed."""
-    is_undelivered = sa.or_(Message.state == MessageState.bounced, Message.state == MessageState.failed)
+    """Select the lower-case addresses to which an email queued since then bounced, failed or is refused."""
+    is_undelivered = sa.or_(
+        Message.state == MessageState.bounced, Message.state == MessageState.failed, IS_REFUSED
+    )
     return sa.select(sa.func.lower(Message.recipient)).where(is_undelivered, Message.created_at >= since)
 
 

@@ -163,10 +163,10 @@ def dismiss_jobs() -> ResponseReturnValue:
 
 
 @bp.app_template_global()
-def get_mail_warning() -> warning.MailWarning | None:
-    """Return the facts for ``notifications/warning.html``, or None unless the user is staff."""
+def get_mail_warning(about: tuple[str, ...] = ()) -> warning.MailWarning | None:
+    """Return the facts for ``notifications/warning.html``, or None unless the user can read the email log."""
     act = current_actor()
-    return db.read(warning.get_mail_warning, act) if act.is_staff else None
+    return db.read(warning.get_mail_warning, act, about) if act.may(Permission.messages_read) else None
 
 
 @bp.app_template_global()

@@ -35,6 +35,7 @@ from tests.correspondence.test_races import run_in_race
 from tests.letters.world import copy_app_keys
 from tests.notifications.relay import Relay
 from tests.support.scenarios.bounce_reports import make_report
+from tests.support.scenarios.mail_queue import list_message_rows
 
 TO, CC = "legal@recipient.example", "counsel@firm.example"
 
@@ -199,6 +200,7 @@ def test_recipient_and_copy_get_the_recipient_edition_once_and_bounce_is_reporte
     office.work()
     assert office.states() == ["dispatched", "dispatched"]
     assert "forwards to: clerk@group.example" in office.read(office.status)
+    assert any(row.context.get("is_partial") for row in list_message_rows())
 
     report = make_report(office.received()[0]["Message-ID"], TO)
     for _ in range(2):

@@ -67,7 +67,7 @@ def test_failed_email_warning_shows_resend_button_only_to_permitted_staff(site, 
         assert "3 emails could not be sent." in page
         assert "Resend all failed" in page
     page = site.client(vote.officers[0]).get("/").text
-    assert "3 emails could not be sent." in page
+    assert "could not be sent" not in page
     assert "Resend all failed" not in page
     assert "Check email settings" not in page
 

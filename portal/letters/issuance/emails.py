@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
+from portal.core.permissions import POLICY, Permission
 from portal.letters.dto import EditionView
 from portal.letters.file_names import build_file_name
 from portal.letters.models import Issue, IssueState
@@ -18,8 +19,12 @@ from portal.letters.service import list_addressee_edition_readers
 from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
 from portal.notifications import outbox
+from portal.signoffs import tally
 from portal.signoffs.requests.recipients import RequestedSigner
+from portal.signoffs.rounds.deferral import get_deferrals
+from portal.signoffs.rounds.earlier_signers import find_earlier_signatures
 from portal.signoffs.rounds.queries import get_roll
+from portal.signoffs.service import get_round_unchecked
 from portal.signoffs.sign_on.links import is_link_open
 
 
@@ -39,6 +44,9 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
     is_open = is_link_open(session, issue.letter_id)
     supporters = get_roll(session, issue.round_id, supporters=True) if is_open else ()
     left_out_ids = {line.member_id for line in supporters} - signatory_ids
+    approver_ids = _list_last_approvers(session, issue) - signatory_ids
+    senders = members.list_active_seats(session, None, *POLICY[Permission.delivery_record].roles)
+    sender_ids = {seat.id for seat in senders if issue.record["addressee"]["names"]}
     emails = []
     for member_id, recipient in iter_recipients(session, issue.round_id):
         by_link = isinstance(recipient, RequestedSigner)
@@ -46,7 +54,7 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
         edition = "addressee" if is_entitled and "addressee" in views else "public"
         is_signatory = member_id in (current_ids if by_link else merged_ids)
         is_withheld = member_id is not None and not is_signatory and issue.published_at is None
-        if is_withheld and member_id not in left_out_ids:
+        if is_withheld and member_id not in left_out_ids and member_id not in approver_ids:
             continue
         context = {
             **build_letter_context(issue, recipient),
@@ -54,6 +62,8 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
             "is_confidential": is_confidential(views[edition].projection),
             "is_withheld": is_withheld,
             "can_rejoin": member_id in left_out_ids,
+            "is_left_out": member_id in approver_ids and not is_signatory,
+            "must_send": recipient.id in sender_ids,
             "signatory_id": member_id if is_signatory else None,
             "supplements": issue.record.get("supplements", {}).get("reference"),
             "is_published": issue.state is IssueState.published,
@@ -65,3 +75,10 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
             CompanyEmail(f"letters/issued:{issue.id}:{recipient.id}", recipient, context, attachments=files)
         )
     email_company(session, act, "letters/issued", emails)
+
+
+def _list_last_approvers(session: Session, issue: Issue) -> set[str]:
+    """Return the members whose last answer to any text was to sign, unless it awaits the next supplement."""
+    view = get_round_unchecked(session, issue.round_id)
+    approved = {key for key, answer in tally.get_latest_answers(session, view.id).items() if answer.approves}
+    return {*approved, *find_earlier_signatures(session, view)}.difference(get_deferrals(session, view.id))

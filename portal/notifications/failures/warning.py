@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
 from datetime import datetime
+from typing import Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session, aliased
@@ -12,9 +14,13 @@ from portal import db
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.notifications import queue_status
+from portal.notifications.email_states import IS_REFUSED, REFUSAL_GRACE
 from portal.notifications.failures import resend
 from portal.notifications.models import Message, MessageState
 from portal.notifications.outbox import OVER_DAILY_LIMIT
+
+_SUBJECT_KEYS: Final = ("campaign_id", "letter_id", "issue_id")
+_MAX_REFUSALS: Final = 20
 
 
 @dataclass(frozen=True)
@@ -26,11 +32,34 @@ class MailWarning:
     waiting: int
     failed: int
     is_over_daily_limit: bool = False
+    has_refusals: bool = field(default=False, compare=False)
+    refusals: Mapping[str, str] = field(default_factory=dict, compare=False)
+    """The server's reply, for each address to which it has refused an email for hours."""
 
 
-def get_mail_warning(session: Session, act: Actor) -> MailWarning:
-    """Return the data for the warning, in one indexed statement. The caller must check permissions."""
-    return _load_mail_warning(session, resend.get_cutoff(act.at))
+def get_mail_warning(session: Session, act: Actor, about: tuple[str, ...] = ()) -> MailWarning:
+    """Return the data for the warning, normally in one statement. The caller must check permissions.
+
+    With *about*, the only failures reported are of emails about the campaign, letter or issue with these ids.
+    """
+    found = _load_mail_warning(session, resend.get_cutoff(act.at))
+    ids = [*about, *(f'"{key}"' for key in about)]  # `db.json_field` may return JSON text.
+    is_own = (
+        sa.or_(*(db.json_field(Message.context, key).in_(ids) for key in _SUBJECT_KEYS))
+        if about
+        else sa.true()
+    )
+    if about and found.failed:
+        count = sa.select(sa.func.count()).select_from(Message)
+        is_failed = resend.is_unhandled_failure(resend.get_cutoff(act.at))
+        found = replace(found, failed=session.scalar(count.where(is_failed, is_own)) or 0)
+    if found.has_refusals:
+        query = sa.select(Message.recipient, Message.last_error).where(
+            IS_REFUSED, is_own, Message.created_at <= act.at - REFUSAL_GRACE
+        )
+        rows = session.execute(query.order_by(Message.id).limit(_MAX_REFUSALS))
+        found = replace(found, refusals={row.recipient: row.last_error for row in rows})
+    return found
 
 
 @db.cached_query
@@ -55,6 +84,7 @@ def _select_warning(cutoff: datetime) -> sa.Executable:
         sa.exists()
         .where(Message.state == MessageState.queued, Message.last_error == OVER_DAILY_LIMIT)
         .label("is_over_daily_limit"),
+        sa.exists().where(IS_REFUSED).label("has_refusals"),
     )
 
 

@@ -159,7 +159,7 @@ class Journey:
         return self._read_letter(officer)
 
     def download(self, secretary):
-        secretary.open(self.mail.take(secretary.email, r"https?://\S+/issues/\S+")[0])
+        secretary.open(self.mail.take(secretary.email, r"https?://\S+/issues/\w+")[0])
         return self._read_letter(secretary)
 
     def _read_letter(self, user):
