@@ -12,6 +12,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission, Role
 from portal.dashboard.progress import CampaignStatus
 from portal.members import service as members
+from portal.members.invitations.officers import list_invited_officers
 from portal.signoffs import service as signoffs
 
 
@@ -67,12 +68,8 @@ def _build_officer_step(session: Session, act: Actor) -> SetupStep:
     title = msg("Choose who countersigns")
     if members.list_active_seats(session, None, Role.officer):
         return SetupStep(title, "members.officer", is_done=True)
-    for invitation in members.list_invitations(session, act, member_id=None):
-        if (
-            Role.officer in invitation.roles
-            and invitation.state == "pending"
-            and not invitation.expired(act.at)
-        ):
+    for invitation in list_invited_officers(session):
+        if not invitation.expired(act.at):
             note = msg("Waiting for %(email)s to accept the invitation.", email=invitation.email)
             return SetupStep(title, "members.association", is_done=False, note=note)
     return SetupStep(title, "members.officer", is_done=False)

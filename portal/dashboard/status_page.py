@@ -30,6 +30,13 @@ class StatusPage:
     signing: RoundOverview | None
     is_outdated: bool
     """Whether the letter has been sent again since this round, for signature or for comments."""
+    invited_officers: tuple[members.InvitationView, ...] = ()
+
+    @property
+    def mail_scope(self) -> tuple[str, ...]:
+        """The ids by which an email can refer to this letter."""
+        status = self.status
+        return tuple(part.id for part in (status.campaign, status.letter, status.issue) if part)
 
     @property
     def title(self) -> Mapping[str, str]:
@@ -75,12 +82,19 @@ def get_round_status_page(
         _list_invitation_tasks(session, act, status),
         get_round_overview(session, act, round_, with_details=with_details),
         is_outdated=latest.id != round_id or status.circulation is not None,
+        invited_officers=todo.list_awaited_officers(session, status),
     )
 
 
 def _list_invitation_tasks(
     session: Session, act: Actor, status: CampaignStatus
 ) -> tuple[members.InvitationView, ...]:
-    invitations = todo.list_invitation_todos(session, act)
+    # Once the letter has gone out, its own emails show which addresses work. Joining is optional.
+    is_sent = status.round or status.circulation
+    invitations = [
+        invitation
+        for invitation in todo.list_invitation_todos(session, act)
+        if invitation.roles or not (is_sent and invitation.undelivered)
+    ]
     member_ids = set(progress.list_board_member_ids(session, act, status.campaign.id) if invitations else ())
     return tuple(invitation for invitation in invitations if invitation.member_id in member_ids)

@@ -12,7 +12,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, join_messages, msg, msg_plural, multilingual_message
-from portal.core.permissions import Permission
+from portal.core.permissions import Permission, Role
 from portal.correspondence import service as correspondence
 from portal.correspondence.dto import CorrespondenceView, IssueCorrespondence
 from portal.correspondence.escalation.suggestions import EscalationStep, suggest_escalation_steps
@@ -30,6 +30,7 @@ from portal.letters.service import get_embargo_end
 from portal.letters.signer_summary import find_letter_withdrawal
 from portal.members import service as members
 from portal.members.aliases import select_any_alias
+from portal.members.invitations.officers import list_invited_officers
 from portal.members.invitations.referrals import select_any_unsettled
 from portal.members.seats.authority import select_pending_claim_count
 from portal.signoffs import service as signoffs
@@ -130,6 +131,18 @@ def list_invitation_todos(session: Session, act: Actor) -> tuple[members.Invitat
     """Return the invitations that need the actor's attention. Shares a query with `list_general_todos`."""
     [pending] = _query_general(session)
     return members.list_invitations_needing_action(session, act) if pending.has_invitations else ()
+
+
+def list_awaited_officers(session: Session, status: CampaignStatus) -> tuple[members.InvitationView, ...]:
+    """Return the invited officers, if an unissued letter cannot be countersigned without them."""
+    round_ = status.round
+    if status.issue or not (round_ and round_.leads_to_letter and _query_general(session)[0].has_invitations):
+        return ()
+    invited = list_invited_officers(session)
+    is_short = (
+        invited and len(members.list_active_seats(session, None, Role.officer)) < round_.officers_needed
+    )
+    return invited if is_short else ()
 
 
 def list_general_todos(session: Session, act: Actor) -> tuple[TodoItem, ...]:

@@ -154,6 +154,15 @@ def parse_working_copy(session: Session, act: Actor, *, letter_id: str) -> Docum
     return _build_document(session, view, _load_working_copy(session, view))
 
 
+def find_draft_for_officer(session: Session, act: Actor, *, letter_id: str) -> Document | None:
+    """Return the working copy for an officer to read. Return None for anyone else, or if it has errors."""
+    view = load_letter(session, letter_id)
+    if act.may(Permission.countersignature_place) and not (view.abandoned_at or view.supplements):
+        with suppress(ValidationError):
+            return _build_document(session, view, _load_working_copy(session, view))
+    return None
+
+
 def is_unedited(session: Session, revision: RevisionView) -> bool:
     """Return True if the working copy is exactly the source of *revision*. No access check.
 

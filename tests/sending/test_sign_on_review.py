@@ -159,7 +159,7 @@ def test_requests_survive_closing_and_join_a_supplement_after_issue(app, desk):
     desk.close()
     assert "before an officer countersigns" in desk.status(app)
     page = desk.post(app, request=early)
-    assert "1 supporter named publicly" in page
+    assert "Supporter" in page.partition("Signatories (")[2]
     assert "2 requests to sign that have not been reviewed" in page
     digests = {"revision_digest": desk.round.revision_digest, "frame_digest": desk.round.frame_digest}
     db.run(signoffs.countersign_letter, desk.staff, round_id=desk.round.id, ask_to_issue=False, **digests)

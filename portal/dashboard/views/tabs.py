@@ -17,6 +17,7 @@ from portal.drafting.wizard.service import has_saved_answers
 from portal.evidence.service import select_any_exhibit
 from portal.letters.register.queries import select_any_sealed_issue
 from portal.signoffs.requests.stage import Stage
+from portal.signoffs.rounds.queries import list_letter_rounds
 from portal.web.access import route
 from portal.web.context import current_actor
 
@@ -65,7 +66,12 @@ def letter(campaign_id: str) -> ResponseReturnValue:
     if len(letters) != 1:
         return redirect(url_for("drafting.letters", campaign_id=campaign_id), 303)
     [only_letter] = letters
-    if only_letter.latest is not None:
+    reads_draft = (
+        act.may(Permission.countersignature_place)
+        and not act.may(Permission.text_edit)
+        and not any(view.leads_to_letter for view in db.fetch(list_letter_rounds, only_letter.id))
+    )
+    if only_letter.latest is not None and not reads_draft:
         return redirect(url_for("drafting.revision", revision_id=only_letter.latest.id), 303)
     can_edit = act.may(Permission.text_edit) and only_letter.abandoned_at is None
     return redirect(

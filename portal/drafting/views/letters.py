@@ -20,12 +20,14 @@ from portal.core.permissions import Permission
 from portal.drafting import read_confirmations, service
 from portal.drafting.composition.brief import FORMAT, brief_from_toml
 from portal.drafting.discussion.proposal_queries import count_open_by_passage
+from portal.drafting.docx.inside_address import format_inside_address
 from portal.drafting.forms.letters import NewLetterForm
 from portal.drafting.imports import service as imports
 from portal.drafting.service import RevisionView, order_languages
 from portal.drafting.text.redline import DiffKind, RedlineGroup, group_redline_rows
 from portal.drafting.views.base import bp
 from portal.drafting.views.wizard import redirect_after_compose
+from portal.drafting.working_copy import find_draft_for_officer
 from portal.members import service as members
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
@@ -36,6 +38,8 @@ from portal.web.responses import flash_and_redirect, make_download_response
 from portal.web.submissions.resume import resumes_draft
 
 _BRIEF_MARK: Final = re.compile(rf"(?m)^\W?format\s*=\s*[\"']{re.escape(FORMAT)}")
+
+bp.add_app_template_filter(format_inside_address, "inside_address")
 
 # --- Letters ---
 
@@ -51,11 +55,14 @@ def letters(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/drafts/<letter_id>", Permission.letter_read)
 def letter(letter_id: str) -> ResponseReturnValue:
-    """Show a letter's revisions and, for staff, a link to its working copy."""
+    """Show a letter's revisions. Editors get a link to its working copy, and officers its text."""
     act = current_actor()
     view = db.read(service.get_letter, act, letter_id=letter_id)
     campaign = db.read(campaigns.get_campaign, act, view.campaign_id)
-    return render_template("drafting/letter.html", letter=view, campaign=campaign)
+    text = (
+        None if act.may(Permission.text_edit) else db.read(find_draft_for_officer, act, letter_id=letter_id)
+    )
+    return render_template("drafting/letter.html", letter=view, campaign=campaign, text=text)
 
 
 # --- Revisions ---

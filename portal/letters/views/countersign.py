@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 from portal import db
 from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission, Role
 from portal.drafting.readiness.context import CheckResult, Severity
+from portal.drafting.service import load_revision
+from portal.drafting.text.document import Document
 from portal.letters import service
 from portal.letters.dto import IssueView
 from portal.letters.preflight import publication
@@ -15,6 +18,7 @@ from portal.letters.preflight import service as preflight
 from portal.letters.preflight.contents import LetterContents
 from portal.letters.views.base import bp
 from portal.members import service as members
+from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
 from portal.signoffs.dto import RoundView
 from portal.signoffs.rounds.frame import list_changed_association_keys
 from portal.signoffs.views.countersign import OfficerAction
@@ -53,6 +57,9 @@ class _CountersignPanel:
     lists_signatures: bool
     lacks_officers: bool
     changed_association_keys: list[str]
+    document: Document
+    behalf: Mapping[str, str]
+    """The paragraph about the signatories, by language."""
 
 
 @bp.app_template_global("build_countersign_panel")
@@ -76,6 +83,10 @@ def _build_countersign_panel(
         lists_signatures=bool(countersigning and countersigning.signatures) or view.officers_needed > 1,
         lacks_officers=len(officers | signed) < view.officers_needed,
         changed_association_keys=db.fetch(list_changed_association_keys, view.frame),
+        document=db.fetch(load_revision, view.revision_id).document,
+        behalf=db.read(
+            preview_coalition_paragraph, current_actor(), view=view, languages=tuple(view.subject)
+        ),
     )
 
 

@@ -304,6 +304,7 @@ def _queue_email(
         template="invitation_reminder" if reminder else "invitation",
         context={
             "name": row.name,
+            "is_officer": Role.officer in row.roles,
             "member_names": names and dict(names),
             "association_names": association.names if association else {},
             "contact": association.contact if association else "",

@@ -92,7 +92,9 @@ def correct_person(
     is_new_address = address_key(person.email) != key
     is_contact = bool(key) and key == address_key(member.contact_email)
     is_signer = signers.is_company_signer(session, member_id, email)
-    if is_new_address and (is_contact or is_signer or key in colleagues):
+    if is_contact and is_new_address and _is_appointee(session, member_id, person):
+        is_signer = True  # Staff had appointed the same person at the right address. The two entries merge.
+    elif is_new_address and (is_contact or is_signer or key in colleagues):
         _require_unlisted(session, member_id, {address_key(member.contact_email), *colleagues}, person)
     if is_contact:
         _store_contact(session, act, member, person, about, is_correction=True)
@@ -191,6 +193,14 @@ def _lock_people(session: Session, act: Actor, member_id: str) -> tuple[Member, 
         raise NotFound
     rows = session.scalars(sa.select(Colleague).where(Colleague.member_id == member_id))
     return member, {row.email_key: row for row in rows}
+
+
+def _is_appointee(session: Session, member_id: str, person: CompanyPerson) -> bool:
+    signer = signers.find_company_signer(session, member_id)
+    return signer is not None and (address_key(signer.email), signer.name) == (
+        address_key(person.email),
+        person.name,
+    )
 
 
 def _require_unlisted(session: Session, member_id: str, keys: Collection[str], person: CompanyPerson) -> None:

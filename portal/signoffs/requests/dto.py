@@ -32,6 +32,7 @@ class SignatureRequestView:
     signer_fields: Mapping[str, Any] = field(default_factory=dict, compare=False)
     """The values with which to put this person on a signer list again."""
     is_copy: bool = False
+    sent_by_staff: bool = True
 
 
 @dataclass(frozen=True)
@@ -79,6 +80,8 @@ class LinkView:
     """The company's identity provider, if the holder must sign in and has an account there."""
     needs_password: bool = False
     """Whether the holder must sign in to an account that has no way of doing so for this company."""
+    sent_by_staff: bool = True
+    """False after a hand-over, which passes on the association's message."""
 
     @property
     def round_id(self) -> str | None:

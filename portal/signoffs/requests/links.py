@@ -274,6 +274,7 @@ def open_link(session: Session, act: Actor, *, token: str, letter_id: str | None
         may_have_title=row.may_have_title,
         suggested_title=row.suggested_title or "",
         sent_by_name=get_sender_name(session, row),
+        sent_by_staff=row.sent_by_staff,
         for_works=is_only_for_works(row),
         is_copy=row.is_copy,
         signer_name=_name_signers(session, stage, [row]).get(row.member_id, ""),
@@ -389,6 +390,7 @@ def queue_request_emails(
             "deadline": format_evidence_time(deadline) if deadline else "",
             "message": row.message,
             "sender": sender_names[row.id],
+            "is_handed_over": not row.sent_by_staff,
             "for_works": is_only_for_works(row),
             "signer": signer_names.get(row.member_id, ""),
             "needs_sign_in": row.id in signing_in,
@@ -418,6 +420,7 @@ def _describe_stage(session: Session, stage: Stage, purpose: Purpose) -> dict[st
     return {
         "association": dict(association),
         "addressees": emails.list_recipients(addressee),
+        "letter_id": stage.letter_id,
         "subject": dict(stage.subject),
         "collects_works": stage.collects_works,
         "for_comments": stage.round is None,

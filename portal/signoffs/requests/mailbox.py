@@ -17,12 +17,14 @@ from portal import db
 from portal.core.actor import SIGN_IN_PAGE, Actor, Factor, FactorKind, is_mailbox_session
 from portal.core.assurance import Assurance
 from portal.core.errors import FieldError, Forbidden, ValidationError
+from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.login import emailed_codes
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.members import service as members
 from portal.members.contact_lookup import query_contacts
 from portal.members.invitations.joining import join_by_code
+from portal.members.invitations.officers import has_accepted_as_officer
 from portal.members.member_merge import get_company_id, list_company_ids
 from portal.signoffs.requests import codes, links
 from portal.signoffs.requests.case import load_cases_together
@@ -129,7 +131,8 @@ def find_roles(
     """Return the roles that a session can take without a link, in one campaign or in all, newest first.
 
     A case is left out if the signer's links were replaced after the session started. A session that was not
-    opened with a code is limited to the companies of which the person is a user.
+    opened with a code is limited to the companies of which the person is a user, unless they are an officer
+    who was invited at that address.
     """
     requests = _list_requests(session, user.email)
     if campaign_id is None:
@@ -150,7 +153,11 @@ def find_roles(
     roles = [role for role in granted if role]
     if is_mailbox_session(user.factors):
         return roles
-    own_ids = {seat.member_id for seat in members.list_person_seats(session, user.person_id)}
+    seats = members.list_person_seats(session, user.person_id)
+    is_officer = user.is_strong and any(Role.officer in seat.roles for seat in seats)
+    if roles and is_officer and has_accepted_as_officer(session, user.email):
+        return roles
+    own_ids = {seat.member_id for seat in seats}
     return [role for role in roles if role.member_id in own_ids]
 
 

@@ -442,6 +442,7 @@ def _to_views(session: Session, rows: Iterable[SignatureRequest]) -> dict[str, S
             title=row.title,
             sent_at=row.sent_at,
             sent_by_name=senders[row.id],
+            sent_by_staff=row.sent_by_staff,
             for_works=is_only_for_works(row),
             is_copy=row.is_copy,
             comments_due=row.comments_due,

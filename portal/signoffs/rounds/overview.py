@@ -52,6 +52,8 @@ class RoundOverview:
     """If it can close, the end of the period in which companies check their answers after a recovery."""
     disputed_entries: int = 0
     """If it can close, the number of signed list entries that ownership claims would leave out."""
+    is_new: bool = False
+    """Whether it opened less than a day ago, which is too early to suggest a reminder."""
 
 
 def get_round_overview(
@@ -71,6 +73,7 @@ def get_round_overview(
     may_omit_works = bool(submissions) and not prints_lists_as_signed(view.frame)
     return RoundOverview(
         is_open=is_open,
+        is_new=(act.at - view.opened_at).days < 1,
         can_close=can_close,
         checking_until=progress.find_checking_deadline(session, view, act.at) if can_close else None,
         awaits_objections_only=until is not None and progress.is_quorum_certain(session, view.id, until),

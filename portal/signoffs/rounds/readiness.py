@@ -63,7 +63,7 @@ class RoundReadinessFacts:
     """Whether the quorum is met if every member on the roll approves."""
     officers_needed: int
     officers: int
-    """The number of officers whose authority is verified."""
+    """The number of officers whose authority is verified or, at Standard, who have been invited."""
     officers_free: int
     """How many of them separation of duties would allow to countersign if the actor opened the round."""
     unsettled: int = 0

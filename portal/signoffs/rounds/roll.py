@@ -12,11 +12,13 @@ from sqlalchemy.orm import Session
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import list_excluded_members
 from portal.core.actor import Actor
+from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.readiness import service as readiness
 from portal.members import service as members
+from portal.members.invitations.officers import list_invited_officers
 from portal.members.registry.membership import list_former_ids
 from portal.signoffs import tally
 from portal.signoffs.dto import RollLine
@@ -138,6 +140,8 @@ def collect_readiness_facts(
         session, (line.member_id for line in lines), Role.signatory
     )
     officers = {seat.person_id for seat in members.list_active_seats(session, None, Role.officer)}
+    is_standard = campaigns.get_campaign_assurance(session, letter.campaign_id) is Assurance.standard
+    invited = sum(not offer.expired(act.at) for offer in list_invited_officers(session)) if is_standard else 0
     campaign = campaigns.get_campaign(session, act, letter.campaign_id)
     submissions = works.get_latest_submissions(session, letter.campaign_id)
     return RoundReadinessFacts(
@@ -158,8 +162,9 @@ def collect_readiness_facts(
         ),
         reachable=best_case.reached,
         officers_needed=officers_needed,
-        officers=len(officers),
-        officers_free=len(
+        officers=invited + len(officers),
+        officers_free=invited
+        + len(
             separation_of_duties.filter_eligible_officers(session, act, officers, revision.id)
             if revision
             else officers

@@ -7,9 +7,9 @@ single digest, it shows who has changed.
 from __future__ import annotations
 
 import hashlib
-from collections import Counter
-from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Final
 
@@ -33,6 +33,7 @@ from portal.signoffs.sign_on.entries import restrict_entries
 from portal.works.service import ScheduleRow, list_removed_numbers, load_submission_rows
 
 _DIGEST_LENGTH: Final = 24
+_SHOWN_TITLES: Final = 5
 _MAX_DIFFERENCES: Final = 50
 _UNNAMED: Final = digest_of("unnamed")[:_DIGEST_LENGTH]
 
@@ -48,6 +49,7 @@ class LetterEntry:
     works: int
     digests: list[str]
     signer: Mapping[str, Any] | None = None
+    first_titles: Sequence[str] = field(default=(), compare=False)
 
     @property
     def token(self) -> str:
@@ -109,21 +111,23 @@ def list_entries(session: Session, view: RoundView, at: datetime) -> list[Letter
     signatures |= {signoff.member_id: signoff for signoff in restrict_entries(session, supporters)}
     signed = snapshots.get_signed_submissions(signatures.values())
     works: dict[str, list[str]] = {member_id: [] for member_id in signatures}
-    printed = Counter[str]()
+    printed = defaultdict(list)
     for row in snapshots.build_round_schedule(session, view.id, view.campaign_id, signed) if signed else ():
         for owner in row.owners:
             works[owner].append(_describe_work(row, view.frame))
         listing = fit_consents({"listing": row.consent}, view.frame["addressee"])["listing"]
         is_listable = listing != Listing.withheld and not row.has_absent_owner
         if is_listable and all(_lists_works(signatures[owner]) for owner in row.owners):
-            printed.update(row.owners)
+            for owner in row.owners:
+                printed[owner].append(row.title)
     return [
         LetterEntry(
             lines[key],
             signoff,
-            printed[key],
+            len(printed[key]),
             _digest_entry(lines[key], signoff, works[key]),
             describe_signer(signoff, view.frame, "UTC"),
+            printed[key][:_SHOWN_TITLES],
         )
         for key, signoff in signatures.items()
     ]

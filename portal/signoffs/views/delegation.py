@@ -8,6 +8,7 @@ from flask import redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
+from portal.campaigns.sharing import is_withheld
 from portal.core.assurance import Assurance
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
@@ -53,9 +54,11 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
     if form.validate_on_submit():
         current = db.read(requests.list_letter_requests, act, letter_id=stage.letter_id).get(member_id)
         colleague = form.get_colleague(people)
+        note = current.message if current else ""
         hand_over = partial(
             requests.request_signature,
             title=colleague.title,
+            message="" if db.read(is_withheld, act, stage.campaign_id, note) else note,
             keep_copied=form.keep_copied.data,
             future_letters=form.get_future_choice(),
         )

@@ -230,12 +230,14 @@ def _list_account_requests(session: Session, user: identity.SessionView) -> list
     if not opened:  # After signing in again, only a resubmitted form knows its request.
         key = _read_form_seat() if request.endpoint in scope.ALLOWED_ENDPOINTS else ""
         return [key] if key.isalnum() and key != user.seat_id else []
+    seat, _count = members.seat_for_session(session, user.person_id, user.seat_id)
+    if seat and seat.member_id is None and request.endpoint == "signoffs.show":
+        return []  # This is Status for staff, even after they have signed for a company.
     signed_for = scope.find_member_and_letter(session, arguments)[0] if "signoff_id" in arguments else None
     company_id = get_company_id(session, signed_for) if signed_for else find_named_company(session)
     own = [key for key in opened if key == _read_form_seat()]
     if company_id is None:
         return own or last
-    seat, _count = members.seat_for_session(session, user.person_id, user.seat_id)
     if seat and seat.member_id == company_id:
         opened = last  # The seat serves the company, unless its request was in use.
     return [key for key in own or opened if companies.find_company_id(session, key) == company_id]

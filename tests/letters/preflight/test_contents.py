@@ -127,20 +127,23 @@ def test_status_shows_officers_and_other_staff_the_lines_that_are_not_zero(tmp_p
     scenario = build_mixed_letter()
     site, lists = Site(small_app(tmp_path / "data"), scenario), f"/campaigns/{scenario.campaign_id}/works"
     expected = {
-        "1 company named publicly": "?vote=signed#companies",
-        "1 company named to the recipient only": "?vote=signed#companies",
-        "1 company counted but not named": "?vote=signed#companies",
         "2 works listed publicly": lists,
         "3 works listed for the recipient only": lists,
         "1 company that declined": "?vote=declined#companies",
         "1 company without a current answer": "?vote=missing#companies",
         "1 disputed works list entry": f"{lists}/claims",
-        "Titles in the shortest lists": lists,
         "4 withheld works": lists,
         "5 works added or renamed after their companies signed": lists,
     }
-    assert read_summary(site, scenario.officers[0]) == read_summary(site, scenario.staff) == expected
-    assert "<q><bdi>Amber</bdi></q>" in site.get(scenario.officers[0], f"/rounds/{scenario.round.id}")
+    assert read_summary(site, scenario.staff) == expected
+    above_form = site.get(scenario.officers[0], f"/rounds/{scenario.round.id}").partition("Signing as:")[0]
+    for line in (
+        *expected,
+        "<q><bdi>Amber</bdi></q>",
+        "Named to the recipient only",
+        "Counted but not named",
+    ):
+        assert line in above_form
 
 
 @pytest.mark.variation
@@ -200,8 +203,8 @@ def test_query_count_does_not_grow_with_the_number_of_companies(installation):
 @pytest.mark.parametrize(
     ("reservations", "signatories", "line"),
     [
-        ("count", "2 companies", "1 signature with a reservation"),
-        ("hold", "1 company", "1 company that has not lifted its reservation"),
+        ("count", 2, "1 signature with a reservation"),
+        ("hold", 1, "1 company that has not lifted its reservation"),
     ],
 )
 @pytest.mark.both_databases
@@ -216,8 +219,9 @@ def test_status_summary_shows_reservations_and_open_comments(tmp_path, reservati
     open_round(scenario, reservations)
     scenario.sign(1, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
     scenario.carry(0)
-    assert read_summary(Site(small_app(tmp_path / "data"), scenario), scenario.staff) == {
-        f"{signatories} named publicly": "?vote=signed#companies",
+    site = Site(small_app(tmp_path / "data"), scenario)
+    assert f"Signatories ({signatories})" in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
+    assert read_summary(site, scenario.staff) == {
         line: "#reservations",
         "Works of companies that signed without a list": f"/campaigns/{scenario.campaign_id}/works",
         "1 open comment or proposal": f"/drafts/{scenario.letter_id}/comments?state=open",

@@ -1,0 +1,75 @@
+"""An officer who is not the secretary: invited late, reading the draft, and signing for a company too."""
+
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict
+from portal.core.permissions import Role
+from portal.identity import service as identity
+from portal.members import service as members
+from portal.signoffs import service as signoffs
+from tests.application.small_app import client_of
+from tests.conftest import make_actor
+from tests.sending.link_visitor import JANE, Visitor, circulate
+from tests.support.scenarios.office import ROLES
+from tests.support.sessions import client_for
+
+
+def add_seat(office, role, member_id=None):
+    """Give Jane, who signs for Acme, a seat."""
+    system = system_actor(office.staff.at)
+    person = db.fetch(identity.find_person, JANE) or db.run(
+        identity.create_person, system, email=JANE, name="Jane Smith", language="en"
+    )
+    seat = db.run(
+        members.add_seat, system, person_id=person.id, member_id=member_id, roles=[role], authority="Director"
+    )
+    return person.id, seat.id
+
+
+def test_unexpired_invitation_of_an_officer_is_enough_to_send_at_standard(app, office):
+    db.run(
+        members.invite_person,
+        office.staff,
+        email=JANE,
+        name="Jane Smith",
+        roles=[Role.officer],
+        member_id=None,
+        authority="Chair",
+    )
+    late = make_actor(*ROLES, person_id=office.staff.person_id, at=office.staff.at + timedelta(days=15))
+    for terms in ({"strict": True}, {"act": late, "deadline": late.at + timedelta(days=7)}):
+        with pytest.raises(Conflict, match="Too few officers"):
+            office.send(officers_needed=2, **terms)
+    status = client_of(app, office.staff).get(f"/rounds/{office.send(officers_needed=2).id}").text
+    assert "Jane Smith has yet to accept" in status
+    assert "/resend" in status
+
+
+@pytest.mark.parametrize(("role", "can_read"), [(Role.officer, True), (Role.auditor, False)])
+def test_only_an_officer_reads_the_current_draft_without_editing_it(app, office, role, can_read):
+    circulate(office)
+    office.edit("keep", "leave")
+    reader = client_for(app, *add_seat(office, role))
+    assert ("Please leave the fees" in reader.get(f"/drafts/{office.letter.id}").text) is can_read
+    assert reader.get(f"/drafts/{office.letter.id}/edit").status_code == 403
+
+
+def test_each_role_shows_the_others_task_only_if_the_session_may_act_for_it(app, office, monkeypatch):
+    officer = client_for(app, *add_seat(office, Role.officer))
+    view = office.send(f"ACME, Jane Smith, {JANE}\nBoyne Ltd, Orla Byrne, orla@boyne.example", rule="1")
+    assert "Waiting for you" not in officer.get("/").text, "no invitation has proved this address"
+    signer = client_for(app, *add_seat(office, Role.signatory, office.members["Acme, Inc."]))
+    assert officer.get("/").text.count("Waiting for you at") == 1
+    Visitor(app, "orla@boyne.example").sign()
+    db.run(
+        signoffs.close_round,
+        make_actor(*ROLES, person_id=office.staff.person_id, at=datetime.now(UTC)),
+        round_id=view.id,
+    )
+    assert "Review and countersign" in signer.get("/").text
+    monkeypatch.setattr(identity, "may_act_for", lambda *_, **__: False)
+    assert "Review and countersign" not in signer.get("/").text
