@@ -230,6 +230,8 @@ def close_vote(sakura: Person) -> None:
 def open_issued_letter(sakura: Person) -> None:
     sakura.opens_email("Issued:")
     sakura.follows_email_link("/issues/")
+    sakura.sees("Send to recipient")
+    sakura.page.goto(sakura.page.url.removesuffix("/send"))
     sakura.waits_for("Schedule of works (CSV)")
 
 

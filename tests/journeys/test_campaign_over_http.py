@@ -96,7 +96,7 @@ def test_pasted_finished_letter_is_sealed_with_each_part_in_its_place(installati
     officer.open_page(status).submit_form(password=PASSWORD)
     staff.open_page("/").follow_link(r"/rounds/\w+$").submit_form(password=PASSWORD)
 
-    issue = staff.follow_mail("/issues/").path
+    issue = staff.follow_mail("/issues/").path.removesuffix("/send")
     text = " ".join(extract_pdf_text(staff.download_file(f"{issue}/addressee/letter.pdf")).split())
     in_order = (
         "CONFIDENTIAL", "Canal Authority 7 Lock Street", "Re: Towpath closures", "Dear Ms Reed,",
