@@ -10,10 +10,11 @@ from portal.core.errors import Conflict
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
+from portal.members.invitations.officers import list_invited_officers, remind_invited_officers
 from portal.signoffs import service as signoffs
 from tests.application.small_app import client_of
 from tests.conftest import make_actor
-from tests.sending.link_visitor import JANE, Visitor, circulate
+from tests.sending.link_visitor import JANE, Visitor, circulate, read_mail
 from tests.support.scenarios.office import ROLES
 from tests.support.sessions import client_for
 
@@ -30,7 +31,7 @@ def add_seat(office, role, member_id=None):
     return person.id, seat.id
 
 
-def test_unexpired_invitation_of_an_officer_is_enough_to_send_at_standard(app, office):
+def invite_officer(office):
     db.run(
         members.invite_person,
         office.staff,
@@ -40,6 +41,27 @@ def test_unexpired_invitation_of_an_officer_is_enough_to_send_at_standard(app, o
         member_id=None,
         authority="Chair",
     )
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(("needed", "is_renewed"), [(2, True), (1, False)])
+def test_approval_renews_the_invitation_of_an_officer_who_is_needed(app, office, needed, is_renewed):
+    invite_officer(office)
+    sent = office.send(f"ACME, Jane Smith, {JANE}", officers_needed=needed)
+    Visitor(app).sign()
+    db.run(signoffs.close_round, office.staff, round_id=sent.id)
+    assert ("is ready for you to countersign" in "".join(read_mail(JANE))) is is_renewed
+
+
+def test_invitation_that_expired_before_the_letter_was_sent_stays_expired(office):
+    invite_officer(office)
+    later = office.staff.at + timedelta(days=15)
+    db.run(remind_invited_officers, system_actor(later), later)
+    assert db.fetch(list_invited_officers)[0].expired(later)
+
+
+def test_unexpired_invitation_of_an_officer_is_enough_to_send_at_standard(app, office):
+    invite_officer(office)
     late = make_actor(*ROLES, person_id=office.staff.person_id, at=office.staff.at + timedelta(days=15))
     for terms in ({"strict": True}, {"act": late, "deadline": late.at + timedelta(days=7)}):
         with pytest.raises(Conflict, match="Too few officers"):
@@ -56,6 +78,7 @@ def test_only_an_officer_reads_the_current_draft_without_editing_it(app, office,
     reader = client_for(app, *add_seat(office, role))
     assert ("Please leave the fees" in reader.get(f"/drafts/{office.letter.id}").text) is can_read
     assert reader.get(f"/drafts/{office.letter.id}/edit").status_code == 403
+    assert ("Read the draft" in reader.get(f"/drafts/{office.letter.id}/review").text) is can_read
 
 
 def test_each_role_shows_the_others_task_only_if_the_session_may_act_for_it(app, office, monkeypatch):

@@ -27,7 +27,7 @@ pytestmark = pytest.mark.variation
 def press(client, page, label, **fields):
     url, values = read_form(page, label)
     return client.post(
-        url if url.startswith("/") else page.request.path, data=values | fields, follow_redirects=True
+        url if url.startswith("/") else page.request.full_path, data=values | fields, follow_redirects=True
     )
 
 
@@ -43,6 +43,16 @@ def test_status_counts_only_its_own_failed_emails(app, office):
     update_mail(JANE, state="failed", secret=None)
     assert "1 email could not be sent." in staff.get(path).text
     assert "2 emails could not be sent." in staff.get("/").text
+
+
+def test_failed_request_is_corrected_from_its_warning(app, office):
+    staff, path = client_of(app, office.staff), f"/rounds/{office.send().id}"
+    update_mail(JANE, state="failed", secret=None)
+    (link,) = lxml.html.fromstring(staff.get(path).text).xpath("//a[.='Correct address']/@href")
+    status = press(staff, staff.get(link), "Save", email="jane.smith@acme.example")
+    assert "jane.smith@acme.example" in status.text
+    assert "could not be sent" not in status.text
+    assert len(read_mail("jane.smith@acme.example")) == 1
 
 
 def test_status_reports_a_refusal_once_it_has_lasted_for_hours(app, office):

@@ -27,7 +27,7 @@ from portal.members import service as members
 from portal.members.forms.replacement import ReplacementForm
 from portal.members.invitations.revocation import can_join_without_account
 from portal.members.people.access import needs_step_up
-from portal.members.people.colleagues import CompanyPerson
+from portal.members.people.colleagues import CompanyPerson, get_person_entry_id
 from portal.members.people.replacement import find_signer_seat
 from portal.members.people.service import add_colleague
 from portal.members.people.signers import find_company_signer
@@ -43,6 +43,8 @@ from portal.web.responses import flash_message, flash_problem
 
 _TYPED: Final = "typed"
 _NOBODY: Final = "nobody"
+
+bp.add_app_template_global(get_person_entry_id)
 
 
 class _PersonForm(ReplacementForm):

@@ -1,14 +1,19 @@
-"""Find the people who have been invited to countersign. The caller checks access."""
+"""Find and remind the people who have been invited to countersign. The caller checks access."""
 
 from __future__ import annotations
+
+from datetime import datetime
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
+from portal.core.actor import Actor
 from portal.core.permissions import Role
 from portal.identity.people.email_addresses import address_key
 from portal.members.dto import InvitationView
 from portal.members.invitations.dto import build_invitation_views
+from portal.members.invitations.service import renew_invitation
 from portal.members.models import Invitation, InvitationState
 
 
@@ -19,6 +24,14 @@ def list_invited_officers(session: Session) -> tuple[InvitationView, ...]:
     return build_invitation_views(
         session, {row.email_key: row for row in rows if Role.officer in row.roles}.values()
     )
+
+
+def remind_invited_officers(session: Session, act: Actor, sent_at: datetime) -> None:
+    """Renew the invitations that were valid when a letter was sent, now that it is ready to countersign."""
+    for invitation in list_invited_officers(session):
+        row = db.lock_row(session, Invitation, invitation.id)
+        if row.state is InvitationState.pending and sent_at < row.expires_at:
+            renew_invitation(session, act, row, is_awaited=True)
 
 
 def has_accepted_as_officer(session: Session, email: str) -> bool:

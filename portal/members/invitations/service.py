@@ -288,7 +288,13 @@ def insert_invitation(
 
 
 def _queue_email(
-    session: Session, act: Actor, row: Invitation, token: str, *, reminder: bool = False
+    session: Session,
+    act: Actor,
+    row: Invitation,
+    token: str,
+    *,
+    reminder: bool = False,
+    is_awaited: bool = False,
 ) -> None:
     names = member_names(session, [row.member_id])[row.member_id] if row.member_id else None
     association = session.get(Association, 1)
@@ -305,6 +311,7 @@ def _queue_email(
         context={
             "name": row.name,
             "is_officer": Role.officer in row.roles,
+            "is_awaited": is_awaited,
             "member_names": names and dict(names),
             "association_names": association.names if association else {},
             "contact": association.contact if association else "",
@@ -320,21 +327,31 @@ def resend_invitation(session: Session, act: Actor, *, invitation_id: str) -> In
     row = lock_managed_invitation(session, act, Permission.invitation_follow, invitation_id)
     if row.state is not InvitationState.pending:
         raise Conflict(msg("This invitation has already been answered or revoked."))
-    row.sent_at, row.expires_at = act.at, act.at + INVITATION_LIFETIME
-    row.reminders, row.reminded_at = 0, None
-    _send_new_link(session, act, row)
-    log.append(session, act, "members:invitation:resent", row.id, {"sendings": row.sendings})
+    renew_invitation(session, act, row)
     return build_invitation_view(session, row)
 
 
-def _send_new_link(session: Session, act: Actor, row: Invitation, *, reminder: bool = False) -> None:
+def renew_invitation(session: Session, act: Actor, row: Invitation, *, is_awaited: bool = False) -> None:
+    """Send a locked, pending invitation with a new link and expiry. The caller checks access.
+
+    With *is_awaited*, the email says that a letter is ready to countersign.
+    """
+    row.sent_at, row.expires_at = act.at, act.at + INVITATION_LIFETIME
+    row.reminders, row.reminded_at = 0, None
+    _send_new_link(session, act, row, is_awaited=is_awaited)
+    log.append(session, act, "members:invitation:resent", row.id, {"sendings": row.sendings})
+
+
+def _send_new_link(
+    session: Session, act: Actor, row: Invitation, *, reminder: bool = False, is_awaited: bool = False
+) -> None:
     """Rotate the token and queue a new email, cancelling the previous one if it is still unsent."""
     outbox.cancel_message(session, act, key=message_key(row.id, row.sendings))
     token = secrets.token_urlsafe(32)
     row.token_hash, row.wrong_codes = hash_token(token), 0
     row.sendings += 1
     session.flush()
-    _queue_email(session, act, row, token, reminder=reminder)
+    _queue_email(session, act, row, token, reminder=reminder, is_awaited=is_awaited)
 
 
 def queue_invitation_reminder(session: Session, act: Actor, row: Invitation) -> None:

@@ -20,6 +20,8 @@ from portal.core.i18n.messages import join_messages, msg
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
 from portal.drafting import service as drafting
+from portal.members import service as members
+from portal.members.invitations.officers import remind_invited_officers
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import (
@@ -249,6 +251,8 @@ def _mark_carried(session: Session, act: Actor, row: Round, *, officer: Actor | 
         context={"tally": counts},
         with_actor=False,
     )
+    if len(members.list_active_seats(session, None, Role.officer)) < view.officers_needed:
+        remind_invited_officers(session, act, view.opened_at)
     return view
 
 
