@@ -120,7 +120,7 @@ def test_signing_stage_shows_progress_bar_deadline_and_primary_action_once(app):
     status = read_status(app, scenario)
     assert status.path == f"/rounds/{scenario.round.id}"
     assert status.nav.find(".//p") is None
-    assert status.primary == ["Send reminders"]
+    assert status.primary == []  # Reminders become the main action on the day after sending.
     assert [(bar.get("value"), bar.get("max")) for bar in status.main.iter("meter")] == [("1", "4")]
     assert status.main.find(".//{*}line").get("x1") == "75.0%"
     assert status.text.count("Deadline") == 1

@@ -54,7 +54,10 @@ def test_corrected_letter_is_issued_two_hours_later_with_its_signatures(start, a
     officer.see("With 2 hours for objections, the letter can be issued on")
     officer.press("Apply correction")
     for email in SIGNERS:
-        journey.mail.take(email, r"\[government\]", subject="Editorial correction")
+        notice = journey.mail.take(
+            email, r"(?s)\[government\].*?(https?://\S+)", subject="Editorial correction"
+        )
+    assert "you need not sign again" in officer.page.request.get(notice[1]).text()
 
     for _ in range(5):  # Reloading keeps the officer signed in.
         officer.see("Waiting for the objection period to end")

@@ -45,11 +45,13 @@ def test_status_counts_only_its_own_failed_emails(app, office):
     assert "2 emails could not be sent." in staff.get("/").text
 
 
-def test_failed_request_is_corrected_from_its_warning(app, office):
+@pytest.mark.parametrize("is_skipped", [False, True])
+def test_failed_request_is_corrected_from_its_warning(app, office, is_skipped):
     staff, path = client_of(app, office.staff), f"/rounds/{office.send().id}"
-    update_mail(JANE, state="failed", secret=None)
+    update_mail(JANE, state="failed", secret=None, handled_at=office.staff.at if is_skipped else None)
     (link,) = lxml.html.fromstring(staff.get(path).text).xpath("//a[.='Correct address']/@href")
     status = press(staff, staff.get(link), "Save", email="jane.smith@acme.example")
+    assert status.request.path == path
     assert "jane.smith@acme.example" in status.text
     assert "could not be sent" not in status.text
     assert len(read_mail("jane.smith@acme.example")) == 1
