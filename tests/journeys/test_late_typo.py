@@ -55,9 +55,9 @@ def test_corrected_letter_is_issued_two_hours_later_with_its_signatures(start, a
     officer.press("Apply correction")
     for email in SIGNERS:
         notice = journey.mail.take(
-            email, r"(?s)\[government\].*?(https?://\S+)", subject="Editorial correction"
+            email, r"(?s)\[government\].*?https?://\S+", subject="Editorial correction"
         )
-    assert "you need not sign again" in officer.page.request.get(notice[1]).text()
+    assert "you need not sign again" in officer.page.request.get(notice[0].split()[-1]).text()
 
     for _ in range(5):  # Reloading keeps the officer signed in.
         officer.see("Waiting for the objection period to end")
