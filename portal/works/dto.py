@@ -117,11 +117,17 @@ class ListView:
     submission: SubmissionView | None
     undoable: bool
     to_mend: int
+    is_opened: bool = False
+
+    @property
+    def is_submitted(self) -> bool:
+        """Whether the latest submission stands. Opening the list does not withdraw it; changing it does."""
+        return self.state in {ListState.submitted, ListState.accepted}
 
     @property
     def open(self) -> bool:
         """Whether the list can be edited."""
-        return self.state in {ListState.draft, ListState.returned}
+        return self.is_opened or not self.is_submitted
 
 
 @dataclass(frozen=True)

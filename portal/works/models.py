@@ -51,6 +51,9 @@ class WorksList(Base):
     changed_at: Mapped[datetime] = mapped_column(Instant)
     totals: Mapped[Any | None] = mapped_column(Json, comment=_TOTALS)
     totals_version: Mapped[int | None] = mapped_column(comment="the version that totals describes")
+    is_opened: Mapped[bool | None] = mapped_column(
+        comment="true if it can be edited, although it stays submitted until the first change"
+    )
 
     __table_args__ = (
         sa.UniqueConstraint("campaign_id", "member_id"),

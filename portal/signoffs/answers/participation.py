@@ -128,7 +128,7 @@ def take_part(session: Session, act: Actor, *, round_id: str) -> RoundView:
     return view
 
 
-def reopen_own_list(session: Session, act: Actor, *, letter_id: str) -> Stage:
+def reopen_own_list(session: Session, act: Actor, *, letter_id: str, stays_submitted: bool = False) -> Stage:
     """Make the member's list editable. A signature keeps covering the submission that was signed.
 
     Raises `Conflict` if the letter's current stage is over or has no schedule of works.
@@ -136,7 +136,13 @@ def reopen_own_list(session: Session, act: Actor, *, letter_id: str) -> Stage:
     stage = join_letter(session, act, letter_id=letter_id)
     if not stage.collects_works:
         raise Conflict(campaigns.NO_WORKS_MESSAGE)
-    reopen_list(session, act, campaign_id=stage.campaign_id, member_id=act.member_id or "")
+    reopen_list(
+        session,
+        act,
+        campaign_id=stage.campaign_id,
+        member_id=act.member_id or "",
+        stays_submitted=stays_submitted,
+    )
     return stage
 
 

@@ -99,6 +99,7 @@ def _load_list_view(session: Session, campaign_id: str, member_id: str, *, for_s
         submission,
         not for_staff and row.undo_version == row.version,
         0 if for_staff else row.invalid_rows,
+        is_opened=bool(row.is_opened),
     )
 
 
@@ -427,12 +428,12 @@ def open_list_for_editing(
     """Lock the list for editing and return it, creating it if necessary.
 
     Raise `StaleDataError` if *shown* is not the current version, and `Conflict` if the list is submitted or
-    accepted.
+    accepted and has not been opened.
     """
     row = lock_or_create_list(session, act, campaign_id, member_id)
     if shown is not None and row.version != shown:
         raise StaleDataError(msg("The list has changed since you opened it. Review it and try again."))
-    if row.state in {ListState.submitted, ListState.accepted}:
+    if row.state in {ListState.submitted, ListState.accepted} and not row.is_opened:
         raise Conflict(
             msg("This list has been submitted. To edit it, ask the association to return it to you.")
         )
@@ -468,27 +469,47 @@ def lock_or_create_list(session: Session, act: Actor, campaign_id: str, member_i
     return locked
 
 
-def reopen_list(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> None:
-    """Make a submitted or accepted list editable again. The caller decides whether that is still allowed."""
+def reopen_list(
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, stays_submitted: bool = False
+) -> None:
+    """Make a submitted or accepted list editable again. The caller decides whether that is still allowed.
+
+    With *stays_submitted*, it becomes a draft only at its first change.
+    """
     require_permission(act, Permission.works_submit, member_id=member_id)
     row = lock_or_create_list(session, act, campaign_id, member_id)
+    if stays_submitted:
+        row.is_opened = True
+    else:
+        return_to_draft(session, act, row)
+
+
+def return_to_draft(session: Session, act: Actor, row: WorksList) -> None:
+    """Make a locked list a draft, if it is submitted or accepted. For this package only."""
+    row.is_opened = None
     if row.state in {ListState.submitted, ListState.accepted}:
         row.state = transition(LIST_TRANSITIONS, row.state, ListState.returned, msg("The works list"))
         row.state = transition(LIST_TRANSITIONS, row.state, ListState.draft, msg("The works list"))
         row.changed_at = act.at
         log.append(
-            session, act, "works:list:reopened", row.id, {"campaign": campaign_id, "member": member_id}
+            session,
+            act,
+            "works:list:reopened",
+            row.id,
+            {"campaign": row.campaign_id, "member": row.member_id},
         )
 
 
 def mark_list_changed(row: WorksList, act: Actor) -> None:
-    """Record a change: increment the version, update the totals and move a returned list back to draft.
+    """Record a change: increment the version, update the totals and move the list back to draft.
 
     Call it after changing the works.
     """
     row.version += 1
     if (session := object_session(row)) is not None:
         totals.store_draft_totals(session, row)
+        if row.is_opened:
+            return_to_draft(session, act, row)
     row.changed_at = act.at
     if row.state is ListState.returned:
         row.state = transition(LIST_TRANSITIONS, row.state, ListState.draft, msg("The works list"))

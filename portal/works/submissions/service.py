@@ -31,7 +31,7 @@ from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.formats.spreadsheet import SMALL_ROWS
 from portal.works.lists import totals
-from portal.works.lists.service import count_invalid_rows, find_list, lock_works_list
+from portal.works.lists.service import count_invalid_rows, find_list, lock_works_list, return_to_draft
 from portal.works.lists.signed import require_list_unlocked
 from portal.works.models import (
     LIST_TRANSITIONS,
@@ -155,6 +155,8 @@ def submit_locked_list(
 ) -> SubmissionView:
     """Do the work of `submit_list` on a locked list. For this package only."""
     campaign_id, member_id = works_list.campaign_id, works_list.member_id
+    if works_list.is_opened:
+        return_to_draft(session, act, works_list)
     if works_list.state is ListState.returned:  # It can be resubmitted even if it needed no change.
         works_list.state = transition(
             LIST_TRANSITIONS, works_list.state, ListState.draft, msg("The works list")
