@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from flask import Response
+from typing import Any
+
+from flask import Response, current_app, session
+from flask.sessions import SecureCookieSessionInterface
 
 from portal import db
 from portal.letters.register.public_text import find_withheld
@@ -14,6 +17,12 @@ from portal.web.responses import make_download_response
 def download_response(data: bytes, mimetype: str, name: str) -> Response:
     """Call `make_download_response`, which takes its arguments in another order."""
     return make_download_response(data, name, mimetype)
+
+
+def fits_in_cookie(change: dict[str, Any]) -> bool:
+    """Return True if the cookie still has room to spare with these entries."""
+    serializer = SecureCookieSessionInterface().get_signing_serializer(current_app)
+    return serializer is not None and len(serializer.dumps({**session, **change})) <= 3_400
 
 
 def needs_contacts(wanted: TableQuery) -> bool:

@@ -109,6 +109,9 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
     asks_list = HiddenField()  # Sent by the page's button, so released clients are not asked to choose.
     works_choice = HiddenField()  # Without a list: `NO_LIST`, or the id of the submission to reuse.
     shown_list = HiddenField()  # See `ListEntry`. Without it, signing leaves a saved list alone.
+    replaces_list = (
+        HiddenField()
+    )  # The digest of the submission that the titles replace. Without it, they add.
     works_titles = TextAreaField(_l("Your works, one title per line"))  # See `read_typed_works`.
     decision = RadioField(
         _l("Your company’s answer"),

@@ -323,7 +323,9 @@ def _render_code_page(
 ) -> ResponseReturnValue:
     form.letter.data = link.letter_id
     target = form.data.get("next") or form.data.get("passage") or ""
-    waiting_forms.save_form(_build_form_key(link, type(form), target), form)
+    key = _build_form_key(link, type(form), target)
+    if not problems or waiting_forms.has_form(key):  # Only a code that was sent adds a file.
+        waiting_forms.save_form(key, form)
     page = render_template(form.template, link=link, token=token, form=form, problems=problems, resent=resent)
     return page, 422 if problems else 200
 

@@ -76,6 +76,7 @@ def _enter_code(form: SignInCodeForm) -> ResponseReturnValue:
         browser_token=cookie.get(_BROWSER_TOKEN_KEY, ""),
         code=form.email_code.data or "",
     )
+    waiting_forms.discard_forms(_FORM_KEY)
     _start_mailbox_session(grant)
     if saved := form.saved:
         return render_saved_form(saved)

@@ -1,21 +1,19 @@
-"""Keep an unsent answer in the browser's cookie while its signer is on another page, such as an upload."""
+"""Keep an unsent answer while its signer is on another page, such as an upload."""
 
 from __future__ import annotations
 
 from typing import Any, Final
 
-from flask import current_app
 from flask import session as cookie
-from flask.sessions import SecureCookieSessionInterface
 
 from portal.core.digest import digest_of
 from portal.signoffs.answers.confirmation import UNSEEN, digest_earlier
 from portal.signoffs.answers.signing_page import SigningPage
 from portal.signoffs.forms.answers import LIKE_NAMING, SignoffForm
+from portal.web.unsent_forms import delete_entries, read_entries, write_entries
 
 UNSENT_ANSWERS_KEY: Final = "unsent_answers"
-_MAX_COOKIE_BYTES: Final = 3_400
-"""A browser drops a cookie of more than 4,096 bytes. The rest is for messages and another code session."""
+_MAX_ANSWERS: Final = 8
 _FIELDS: Final = (
     "decision",
     "signer_name",
@@ -23,6 +21,7 @@ _FIELDS: Final = (
     "latin_name",
     "english_title",
     "works_titles",
+    "replaces_list",
     "naming",
     "listing",
     "corrections",
@@ -33,7 +32,7 @@ _DEFAULTS: Final = {"decision": "approve", "listing": LIKE_NAMING, "corrections"
 
 
 def save_answer(page: SigningPage, form: SignoffForm) -> bool:
-    """Keep what was entered. Return False, and keep nothing, if the cookie cannot hold it."""
+    """Keep what was entered. Return False, and keep nothing, if the file store has failed."""
     names = (*_FIELDS, "section") if form.decision.data == "approve_with_reservation" else _FIELDS
     values = {name: form[name].data for name in names if form[name].data not in (None, "")}
     if not form.naming.data:  # Untouched defaults must not replace the company's earlier choices.
@@ -45,22 +44,17 @@ def save_answer(page: SigningPage, form: SignoffForm) -> bool:
         "values": values,
         "shown": _digest_shown(form),
     }
-    change = {UNSENT_ANSWERS_KEY: _load() | {page.line.member_id: answer}}
-    if not fits_in_cookie(change):
-        return False
-    cookie.update(change)
-    return True
-
-
-def fits_in_cookie(change: dict[str, Any]) -> bool:
-    """Return True if the cookie still has room to spare with these entries."""
-    serializer = SecureCookieSessionInterface().get_signing_serializer(current_app)
-    return serializer is not None and len(serializer.dumps({**cookie, **change})) <= _MAX_COOKIE_BYTES
+    discard_answer(page.line.member_id)
+    for member_id in list(_load())[_MAX_ANSWERS - 1 :]:
+        discard_answer(member_id)
+    digest = write_entries(answer)
+    cookie[UNSENT_ANSWERS_KEY] = _load() | {page.line.member_id: digest}
+    return digest is not None
 
 
 def restore_answer(page: SigningPage, form: SignoffForm) -> bool:
     """Put what was kept into a new form. Return True if that changes its decision or consents."""
-    saved, before = _load().get(page.line.member_id), form.answer()
+    saved, before = read_entries(_load().get(page.line.member_id)), form.answer()
     if saved is None or saved["for"] != _identify(page):
         return False
     for name, value in saved["values"].items():
@@ -75,7 +69,7 @@ def restore_answer(page: SigningPage, form: SignoffForm) -> bool:
 
 def was_shown(page: SigningPage, form: SignoffForm) -> bool:
     """Return True if an answer was kept from a page that showed the letter to which *form* is bound."""
-    saved = _load().get(page.line.member_id, {})
+    saved = read_entries(_load().get(page.line.member_id)) or {}
     return (saved.get("for"), saved.get("shown")) == (_identify(page), _digest_shown(form))
 
 
@@ -86,8 +80,9 @@ def _digest_shown(form: SignoffForm) -> str:
 
 def discard_answer(member_id: str | None) -> None:
     """Delete what was kept for a company, once its answer has been sent."""
-    if member_id in (answers := _load()):
-        cookie[UNSENT_ANSWERS_KEY] = {key: answer for key, answer in answers.items() if key != member_id}
+    if member_id and member_id in (answers := _load()):
+        delete_entries(answers.pop(member_id))
+        cookie[UNSENT_ANSWERS_KEY] = answers
 
 
 def _load() -> dict[str, Any]:

@@ -72,11 +72,12 @@ def test_detour_does_not_widen_earlier_choice(site, link):
     assert "chose differently last time" in page.press("Approve and sign").text
 
 
-def test_text_that_the_cookie_cannot_hold_stays_on_the_page(link):
-    text = "".join(map(chr, random.Random(0).sample(range(0x4E00, 0x9FA0), 2_000)))
-    page = link.press("Upload your works list", decision="decline", reason=text).enter_code("Continue")
-    assert (page.status, page.value("reason").strip()) == (422, text)
-    assert "too long to keep" in page.text
+@pytest.mark.variation
+@pytest.mark.parametrize("detour", ["Comment on the letter", "Ask someone else to sign"])
+def test_long_list_survives_a_detour(link, detour):
+    text = "\n".join(map(chr, random.Random(0).sample(range(0x4E00, 0x9FA0), 2_000)))
+    assert link.press(detour, works_titles=text).enter_code("Continue").status == 200
+    assert link.open(link.path).value("works_titles").strip() == text
 
 
 @pytest.mark.integration

@@ -2,10 +2,16 @@
 
 import random
 from datetime import timedelta
+from unittest.mock import Mock
 
 import pytest
 
+from portal.core.errors import Forbidden
+from portal.lib.storage.backend import StorageUnavailableError
+from portal.signoffs.requests import service as requests
 from portal.signoffs.views import waiting_forms
+from portal.web.installation import TEMP_FILES_KEY
+from portal.web.unsent_forms import read_entries
 from tests.signoffs.views.browsing import open_link
 from tests.signoffs.views.test_sign_in_code import request_signature
 from tests.support.scenarios import link_signer, voting_site
@@ -57,25 +63,47 @@ def test_answer_is_not_restored_for_a_new_request(site, round_id, link):
     assert (asks_for_code(page), page.value("naming")) == (False, None)
 
 
-def test_letter_is_shown_again_if_a_digest_has_changed(link):
+def test_letter_is_shown_again_if_a_digest_has_changed(link, monkeypatch):
     link.press("Approve and sign", **TYPED)
-    with link.client.session_transaction() as cookie:
-        (entry,) = cookie[waiting_forms.WAITING_FORMS_KEY]
-        values = dict(entry["values"]) | {"revision": "sha256:" + "0" * 64}
-        cookie[waiting_forms.WAITING_FORMS_KEY] = [entry | {"values": list(values.items())}]
+    changed = {"revision": "sha256:" + "0" * 64}
+    monkeypatch.setattr(waiting_forms, "read_entries", lambda digest: dict(read_entries(digest)) | changed)
     page = link.open(link.path)
     assert (page.status, asks_for_code(page), page.value("naming")) == (422, False, "unnamed")
 
 
-def test_answer_too_long_for_the_cookie_must_be_entered_again(site, round_id, link):
+@pytest.fixture
+def files(site):
+    return site.app.extensions[TEMP_FILES_KEY]
+
+
+def test_long_answer_waits_in_one_file_that_is_deleted_once_used(site, round_id, link, files):
     numbers = random.Random(1)
     titles = "\n".join(f"Work {numbers.getrandbits(256):x}" for _ in range(100))
+    link.press("Approve and sign", **TYPED)
     link.press("Approve and sign", **TYPED, works_titles=titles)
+    assert len(list(files.digests())) == 1
+    enter_first_code(link.open(link.path))
+    assert (get_answer(site, round_id).works, list(files.digests())) == (100, [])
+
+
+def test_nothing_is_stored_without_a_code_or_above_the_limit(link, files, monkeypatch):
+    link.press("Comment on the letter", works_titles="x" * 600_000)
+    monkeypatch.setattr(requests, "send_code", Mock(side_effect=Forbidden, __name__="send_code"))
+    assert link.press("Approve and sign", **TYPED).status == 422
+    assert list(files.digests()) == []
+
+
+def test_missing_file_restores_nothing(link, files):
+    link.press("Approve and sign", **TYPED)
+    files.remove(*files.digests())
     page = link.open(link.path)
-    assert "too long to keep" in page.text
     assert (asks_for_code(page), page.value("naming")) == (False, None)
-    enter_first_code(page.press("Approve and sign", **TYPED, works_titles=titles))
-    assert get_answer(site, round_id).works == 100
+
+
+def test_failed_file_store_does_not_stop_signing(site, round_id, link, files, monkeypatch):
+    monkeypatch.setattr(files, "put", Mock(side_effect=StorageUnavailableError("full")))
+    enter_first_code(link.press("Approve and sign", **TYPED))
+    assert get_answer(site, round_id).approves
 
 
 def test_answer_is_forgotten_after_its_lifetime(link, monkeypatch):
