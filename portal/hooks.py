@@ -59,6 +59,7 @@ from portal.signoffs.requests.link_holders import find_link_holders, find_signer
 from portal.signoffs.requests.removed_users import revoke_user_requests
 from portal.signoffs.rounds.preflight import PlannedLetter, configure_preflight
 from portal.signoffs.rounds.readiness import SealFacts
+from portal.signoffs.schedule.list_summary import list_receipt_titles
 from portal.signoffs.views import link_auth
 from portal.web import code_sessions
 from portal.web.context import SignedInUser, is_polling_request
@@ -364,10 +365,15 @@ def install_withheld_search() -> None:
     configure_delivery_check(is_delivered)
 
 
+def _build_receipt_context(house: Installation, receipt: Mapping[str, Any]) -> dict[str, Any]:
+    titles = db.fetch(list_receipt_titles, receipt.get("submission_id"))
+    return {**build_checkpoint_context(house.log_key, receipt), "titles": titles}
+
+
 def create_mailer(house: Installation) -> mailer.Mailer:
     configured = delivery.create_mailer(house.settings, partial(_get_recipient_preferences, house.settings))
     deferred_contexts: dict[str, Callable[[Mapping[str, Any]], Mapping[str, Any]]] = {
-        "signoffs/receipt": partial(build_checkpoint_context, house.log_key),
+        "signoffs/receipt": partial(_build_receipt_context, house),
         "letters/issued": partial(build_download_context, house),
         outbox.COVER_NOTE: letter_email.check_before_sending,
     }

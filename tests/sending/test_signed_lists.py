@@ -80,7 +80,7 @@ def test_account_that_cannot_sign_cannot_write_a_signed_list(app, letter, scope,
 def test_pages_offer_no_change_and_keep_a_typed_work(app, letter, scope):
     colleague, site = add_user(letter, Role.contributor), Site(app, letter)
     path = f"/campaigns/{scope['campaign_id']}/works"
-    sign(app).open(path).press("Edit list")
+    sign(app).open(path).press("Add details or restrict a work")
     page = site.get(colleague, path)
     assert "ask Jane Smith" in page
     assert not [

@@ -42,7 +42,7 @@ from portal.signoffs.preconditions import (
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.labels import format_printed_person
 from portal.signoffs.rounds.deferral import require_not_carried
-from portal.signoffs.rounds.frame import redact_frame, restrict_to_supporter
+from portal.signoffs.rounds.frame import has_schedule, redact_frame, restrict_to_supporter
 from portal.signoffs.rounds.queries import (
     build_round_view,
     get_revision_by_digest,
@@ -138,6 +138,9 @@ def record_signoff(session: Session, act: Actor, new: NewSignoff) -> ReceiptView
         "authority": row.act["evidence"]["authority"],
         "naming": (row.consents or {}).get("naming"),
         "printed": format_printed_person(row.act),
+        "listing": (row.consents or {}).get("listing"),
+        "submission_id": row.submission_id if row.consents and has_schedule(new.round.frame) else None,
+        "works": row.works,
     }
     emails.queue_receipt_emails(session, act, round_=new.round, signoff_id=row.id, context=email_context)
     return build_receipt_view(session, row, new.round)

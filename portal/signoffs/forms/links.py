@@ -33,6 +33,7 @@ class LinkTask(StrEnum):
 
     sign = "sign"
     works = "works"
+    change_list = "change_list"
     matches = "matches"
     evidence = "evidence"
     logo = "logo"

@@ -16,6 +16,7 @@ from portal.works.service import SubmissionView, get_latest_submission
 from portal.works.submissions.summary import load_first_titles
 
 _MAX_TITLES: Final = 10
+_MAX_RECEIPT_TITLES: Final = 20
 
 
 def find_signable_list(session: Session, view: RoundView, member_id: str) -> SubmissionView | None:
@@ -34,6 +35,11 @@ def summarize_list(session: Session, submission: SubmissionView) -> dict[str, An
         "by_staff": submission.by_staff,
         "at": submission.submitted_at.isoformat(),
     }
+
+
+def list_receipt_titles(session: Session, submission_id: str | None) -> list[str]:
+    """Return the first titles of a signed list, for the thank-you page and the receipt's email."""
+    return load_first_titles(session, submission_id, _MAX_RECEIPT_TITLES)[0] if submission_id else []
 
 
 def _get_name(session: Session, submission: SubmissionView, person_id: str) -> str:

@@ -101,7 +101,7 @@ def submit_entry(session: Session, act: Actor, *, round_id: str, entry: ListEntr
     join_letter(session, act, letter_id=stage.letter_id)  # Locks the roll entry.
     lists.lock_or_create_list(session, act, campaign_id, member_id)
     saved = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
-    submission = None if saved.open else saved.submission
+    submission = saved.submission if saved.is_submitted else None
     if submission and not rows:
         return None  # The sign-off itself checks that this submission was shown.
     if entry.earlier_id and not submission:

@@ -7,6 +7,9 @@ import unicodedata
 from collections.abc import Sequence
 from typing import Final
 
+MAX_TYPED_LINES: Final = 2_000
+_MAX_TYPED_CHARACTERS: Final = 100_000
+
 # An ASCII marker needs a space after it, unlike "1.5 Degrees" or "-30-", unless non-ASCII text follows.
 _LIST_MARKER: Final = re.compile(
     r"(?:[(（]?(?P<number>\d{1,5})(?:[.)](?![!-~])|[．）、](?!\d)|\t)|[-*–](?=\s)|[•・●◦▪·\uf0b7①-⑳])\s*(?=\S)"
@@ -62,6 +65,11 @@ _NOT_A_TITLE: Final = re.compile(
     f"{_PLACEHOLDER}|{_PLACEHOLDER_WITH_NOTE}|{_HEADING}|{_NOTE}|{_COURTESY}|{_EARLIER_LIST}|{_SEVERAL_WORKS}"
 )
 _CONTACT_DETAILS: Final = re.compile(r"\w@[\w-]+\.[a-z]{2}|(?<!\d)(?:\+|0)\d(?:[ ()-]{0,2}\d){8}")
+
+
+def is_too_long(lines: Sequence[str]) -> bool:
+    """Return True if the list must be uploaded instead of typed."""
+    return len(lines) > MAX_TYPED_LINES or sum(map(len, lines)) > _MAX_TYPED_CHARACTERS
 
 
 def strip_list_markers(lines: Sequence[str]) -> list[str]:

@@ -30,7 +30,6 @@ from portal.signoffs.answers.confirmation import (
     ConfirmationRequiredError,
     digest_earlier,
     find_overruled_answer,
-    submit_answer,
 )
 from portal.signoffs.answers.entry import (
     ENTRY_CHANGED_MESSAGE,
@@ -61,18 +60,26 @@ from portal.signoffs.requests.mailbox import list_roles
 from portal.signoffs.rounds import deferral
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.schedule.signing_list import PastedTableError
+from portal.signoffs.schedule.typed_lists import replace_and_sign
 from portal.signoffs.views import unsent_answers
 from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, refresh_shown_field
 from portal.signoffs.views.company_binding import SIGNER_PARAMETER
 from portal.signoffs.views.receipts import redirect_to_thanks
-from portal.signoffs.views.signing_list import drop_replaced_paste, import_pasted_table, submit_works
+from portal.signoffs.views.signing_list import (
+    bind_replacement,
+    drop_replaced_paste,
+    import_pasted_table,
+    read_replacement,
+    start_replacement,
+    submit_works,
+)
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user
 from portal.web.form_errors import to_form_errors
 from portal.web.installation import current_installation
 from portal.web.layout import apply_posted_language
 from portal.web.parameters import add_query, validate_local_path
-from portal.web.responses import flash_and_redirect, flash_message
+from portal.web.responses import flash_and_redirect, flash_message, flash_problem
 from portal.web.submissions.guard import has_own_key
 
 _SENT_AGAIN_MESSAGE = msg("The letter has been sent again since you opened it. Check it before answering.")
@@ -91,7 +98,8 @@ def sign(round_id: str) -> ResponseReturnValue:
     if act.grant is not None and act.grant.for_works:
         return redirect(url_for("signoffs.letter", letter_id=act.grant.letter_id), 303)
     if target := validate_local_path(request.form.get("detour")):
-        return keep_answer(round_id, form) or redirect(target, 303)
+        keep_answer(round_id, form)
+        return redirect(target, 303)
     if request.form.get("do") == "accept_invitation":
         if seat := db.run(accept_own_signer_invitation, act):
             switch_seat(seat.id)
@@ -133,19 +141,14 @@ def wants_to_edit(form: SignoffForm) -> bool:
     return request.form.get("do") == "change" or "edit" in request.args or "detour" in request.form
 
 
-def keep_answer(round_id: str, form: SignoffForm) -> ResponseReturnValue | None:
-    """Keep any posted answer for the signer's return. If it is too long, return its page with an error."""
-    if not form.decision.raw_data:
-        return None
-    page = db.read(load_signing_page, current_actor(), source=round_id)
-    drop_replaced_paste(round_id, form)
-    if unsent_answers.save_answer(page, form):
-        return None
-    message = msg(
-        "Your text is too long to keep while you are on another page. Copy it elsewhere and clear the field, "
-        "then try again."
-    )
-    return render_signing_page(page, form, (FieldError("", message),))
+def keep_answer(round_id: str, form: SignoffForm) -> None:
+    """Keep any posted answer for the signer's return."""
+    if form.decision.raw_data:
+        drop_replaced_paste(round_id, form)
+        if not unsent_answers.save_answer(db.read(load_signing_page, current_actor(), source=round_id), form):
+            flash_problem(
+                msg("Your unsent answer could not be saved. Check it when you return to the letter.")
+            )
 
 
 def process_answer(act: Actor, round_id: str, form: SignoffForm, uploaded: str = "") -> ResponseReturnValue:
@@ -157,7 +160,11 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm, uploaded: str =
     if not prepares:
         form.require_step_up_method()
     try:
-        submit_works(act, round_id, form, signs=not prepares, uploaded=uploaded)
+        replacement = None if prepares or uploaded else read_replacement(act, round_id, form)
+        if replacement is None:
+            submit_works(act, round_id, form, signs=not prepares, uploaded=uploaded)
+        elif unseen := bind_replacement(act, round_id, form, replacement):
+            return _render_confirmation(unseen, form)
         if prepares:
             db.run(
                 service.prepare_answer,
@@ -170,8 +177,9 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm, uploaded: str =
             notice = msg("Answer prepared. Your company’s signers will be notified.")
             return flash_and_redirect(notice, "signoffs.sign", round_id=round_id)
         receipt = db.run(
-            submit_answer,
+            replace_and_sign,
             form.verify_step_up(),
+            replacement,
             round_id=round_id,
             title=form.title.data or "",
             signer_name=form.signer_name.data or "",
@@ -202,7 +210,8 @@ def _preview_table(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
     except PortalError as error:
         return _render_unrecorded(act, round_id, form, error)
     flash_message(msg("Check the table that you pasted. Your answer has not been sent yet."))
-    return keep_answer(round_id, form) or preview
+    keep_answer(round_id, form)
+    return preview
 
 
 def _render_unrecorded(
@@ -266,6 +275,8 @@ def render_signing_page(
     if not form.decision.raw_data and not form.decision.data:
         _preselect(page, form)
         is_edited |= unsent_answers.restore_answer(page, form)
+        if editor := start_replacement(page, form):
+            return editor
     if own is None:
         form.earlier.data = UNSEEN
         form.title.data = form.title.data or page.suggested_title
@@ -355,6 +366,8 @@ def _prepare_form(page: SigningPage, form: SignoffForm) -> None:
 def _refresh_digests(page: SigningPage, form: SignoffForm) -> tuple[FieldError, ...]:
     """Write the page's digests to the form, and report what has changed since the form was shown."""
     new = {name: digest or "" for name, digest in page.digests.as_json().items()}
+    # A replacement is not stored before it is signed, so the form still stands for the list that it replaces.
+    form.submission.data = form.replaces_list.data or form.submission.data
     if page.own is None or (form.earlier.data == UNSEEN and not form.submission.data):
         form.submission.data = new.pop("submission")  # A link does not show the list, so it has not changed.
     form.company_name.data = form.company_name.data or page.name_digest  # An older form has none.
@@ -398,8 +411,7 @@ def can_delegate(act: Actor, view: RoundView) -> bool:
 @route(bp, "/rounds/<round_id>/comment", Permission.comment_write, methods=("POST",))
 def comment(round_id: str) -> ResponseReturnValue:
     """Open the letter for comments. Commenting implies taking part in the campaign."""
-    if response := keep_answer(round_id, SignoffForm()):
-        return response
+    keep_answer(round_id, SignoffForm())
     try:
         view = db.run(participation.take_part, current_actor(), round_id=round_id)
     except (Conflict, StaleDataError, NotFound):

@@ -67,8 +67,8 @@ def reuse_works(letter_id: str) -> ResponseReturnValue:
     stage = db.read(get_own_stage, act, letter_id=letter_id)
     db.read(require_list_unlocked, act, stage.campaign_id)
     if form.validate_on_submit():
-        if stage.round_id and (response := keep_answer(stage.round_id, SignoffForm())):
-            return response
+        if stage.round_id:
+            keep_answer(stage.round_id, SignoffForm())
         with form.catch_errors(PortalError, inline=False):
             shown, submit = request.form.get("list", ""), request.form.get("do") != "update"
             db.run(

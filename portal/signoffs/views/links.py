@@ -1,8 +1,8 @@
 """Pages under a personal link: read the letter, answer, confirm with an emailed code, and renew the link.
 
 The link alone shows the letter and the request. Of the company's data, it reveals only the names and logo
-that the letter would print. It stores nothing: the answer travels in the code page's form, and waits in
-the browser's cookie, until the code is accepted.
+that the letter would print. It records nothing: the answer travels in the code page's form, and waits in
+a temporary file, until the code is accepted.
 """
 
 from __future__ import annotations
@@ -147,13 +147,12 @@ def _continue_signed_in(link_view: LinkView, form: LinkForm) -> ResponseReturnVa
     act, round_id = current_actor(), link_view.round.id
     if form.task.data == LinkTask.comment:
         return comment(round_id)
-    if form.task.data == LinkTask.works and form.file.data and form.validate():
-        upload = WorksFileForm()
-        return keep_answer(round_id, form) or respond_to_upload(
-            upload, round_id=round_id, may_skip_preview=act.may(Permission.signoff_place)
-        )
     if form.task.data != LinkTask.sign:
-        return keep_answer(round_id, form) or _redirect_to_task(link_view, LinkTask(form.task.data))
+        keep_answer(round_id, form)
+        if form.task.data == LinkTask.works and form.file.data and form.validate():
+            may_sign = act.may(Permission.signoff_place)
+            return respond_to_upload(WorksFileForm(), round_id=round_id, may_skip_preview=may_sign)
+        return _redirect_to_task(link_view, LinkTask(form.task.data))
     if wants_to_edit(form) or not form.validate() or request.form.get("do") == "resend":
         return render_signing_page(db.read(load_signing_page, act, source=round_id), form)
     return process_answer(act, round_id, form)
@@ -174,6 +173,10 @@ def _redirect_to_task(link_view: LinkView, task: LinkTask) -> ResponseReturnValu
     is_offered = is_open and not link_view.for_supporter
     if task is LinkTask.logo and is_offered:
         return redirect(url_for("members.logo", member_id=link_view.member_id, round=link_view.round_id), 303)
+    if task is LinkTask.change_list and is_offered:
+        return redirect(
+            url_for("signoffs.sign", round_id=link_view.round_id, list="change", _anchor="works_titles"), 303
+        )
     if task is LinkTask.matches and link_view.round is not None and not link_view.for_supporter:
         return redirect(url_for("works.published_list", campaign_id=link_view.round.campaign_id), 303)
     if task is LinkTask.evidence and link_view.round is not None and not link_view.for_supporter:

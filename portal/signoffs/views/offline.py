@@ -171,7 +171,7 @@ def _read_works(form: OfflineAnswerForm) -> list[works.WorkRow]:
     if typed.doubted and not typed.is_seen:
         message = msg("Check the lines that are left out, then record the answer again.")
         raise ValidationError([FieldError("works_titles", message)])
-    wanted = {*typed.titles, *typed.kept}
+    wanted = {*typed.titles, *typed.kept} - typed.unticked
     return [row for row in parse_titles(form.works_titles.data or "") if row.title in wanted]
 
 

@@ -17,6 +17,7 @@ from portal.drafting import service as drafting
 from portal.signoffs import service
 from portal.signoffs.answers.next_company import find_next_company
 from portal.signoffs.receipts.labels import RECEIPT_FACTOR_LABELS, format_printed_person
+from portal.signoffs.schedule.list_summary import list_receipt_titles
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user
@@ -52,6 +53,7 @@ def receipt(signoff_id: str) -> ResponseReturnValue:
         is_outdated=round_.state != "open"
         and db.fetch(drafting.load_letter, round_.letter_id).revisions[0].id != round_.revision_id,
         is_new=is_new,
+        titles=db.fetch(list_receipt_titles, view.signoff.submission_id) if is_new else (),
         next_company=db.read(find_next_company, act, token=token, round_=round_) if is_new else None,
         listed=db.fetch(works.count_works_by_consent, view.signoff.submission_id)
         if view.signoff.submission_id

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any
 
-from flask import request, url_for
+from flask import redirect, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import gettext
 
@@ -22,9 +22,9 @@ from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.disclosure.matcher import TermKind
 from portal.signoffs.forms.answers import NO_LIST, SignoffForm
 from portal.signoffs.forms.offline import OfflineAnswerForm
-from portal.signoffs.schedule import signing_list
+from portal.signoffs.schedule import signing_list, typed_lists
 from portal.signoffs.schedule.earlier_lists import copy_earlier_list
-from portal.signoffs.schedule.typed_titles import is_doubtful
+from portal.signoffs.schedule.typed_titles import is_doubtful, is_too_long
 from portal.signoffs.views.base import bp
 from portal.web.context import current_actor
 from portal.web.forms import Form
@@ -33,9 +33,6 @@ from portal.works.fields.work import LISTING_LABELS
 from portal.works.lists.service import read_list
 from portal.works.views.base import member_scope
 from portal.works.views.uploads import start_import
-
-_MAX_TYPED_LINES: Final = 2_000
-_MAX_TYPED_CHARACTERS: Final = 100_000
 
 
 @dataclass(frozen=True)
@@ -52,6 +49,12 @@ class _TypedWorks:
     is_seen: bool
     kept: frozenset[str]
     is_table: bool = False
+    unticked: frozenset[str] = frozenset()
+
+    @property
+    def left_out(self) -> frozenset[str]:
+        """The lines that are not to be listed."""
+        return frozenset(self.doubted) - self.kept | self.unticked
 
     @property
     def has_separators(self) -> bool:
@@ -62,8 +65,7 @@ class _TypedWorks:
 def read_typed_works(form: SignoffForm | OfflineAnswerForm) -> _TypedWorks:
     """Read the titles typed with an approval. Raises `ValidationError` if they cannot be listed."""
     text = form.works_titles.data or "" if form.approves else ""
-    lines = [line for line in text.splitlines() if line.strip()]
-    if len(lines) > _MAX_TYPED_LINES or sum(map(len, lines)) > _MAX_TYPED_CHARACTERS:
+    if is_too_long([line for line in text.splitlines() if line.strip()]):
         message = msg(
             "This list is too long to paste. Copy it into a spreadsheet, clear this field "
             "and upload the file."
@@ -78,7 +80,16 @@ def read_typed_works(form: SignoffForm | OfflineAnswerForm) -> _TypedWorks:
     is_seen = request.form.get("shown_lines") == digest
     ticked = set(request.form.getlist("keep_line") if is_seen else ())
     kept = frozenset(line for number, line in enumerate(doubted, 1) if str(number) in ticked)
-    return _TypedWorks([title for title in titles if title not in doubted], doubted, digest, is_seen, kept)
+    titles = [title for title in titles if title not in doubted]
+    cleared = set(request.form.get("title_boxes", "").split()) - set(request.form)
+    unticked = frozenset(title for title in titles if cleared and _name_title_box(title) in cleared)
+    return _TypedWorks(titles, doubted, digest, is_seen, kept, unticked=unticked)
+
+
+@bp.app_template_filter("title_box")
+def _name_title_box(title: str) -> str:
+    """Return the name of a title's checkbox, which stays the same if other lines are edited."""
+    return f"keep_{digest_of(title)[-12:]}"
 
 
 @bp.app_template_global("review_typed_works")
@@ -98,7 +109,7 @@ def drop_replaced_paste(round_id: str, form: SignoffForm) -> None:
     if request.form.get("task") == "works" or request.form.get("detour") == upload_url:
         typed = _review_typed_works(form)
         if typed is None or typed.is_table:
-            form.works_titles.data = ""
+            form.works_titles.data = form.replaces_list.data = ""
 
 
 def import_pasted_table(act: Actor, round_id: str, form: SignoffForm) -> ResponseReturnValue:
@@ -108,7 +119,7 @@ def import_pasted_table(act: Actor, round_id: str, form: SignoffForm) -> Respons
         db.run(copy_earlier_list, act, letter_id=view.letter_id, shown=earlier_id, submit=False)
     data = (form.works_titles.data or "").encode()
     response = start_import(act, view.campaign_id, gettext("pasted table"), data, allow_submitted=True)
-    form.works_titles.data = ""
+    form.works_titles.data = form.replaces_list.data = ""
     return response
 
 
@@ -120,7 +131,7 @@ def submit_works(act: Actor, round_id: str, form: SignoffForm, *, signs: bool, u
     or used a passkey, which is bound to the page without the list. Raises `PastedTableError` for a table.
     """
     if digest := uploaded or _submit_entry(act, round_id, form, signs=signs):
-        form.submission.data, form.works_titles.data = digest, ""
+        form.submission.data, form.works_titles.data, form.replaces_list.data = digest, "", ""
         if signs and (
             form.passkey.data or _has_unseen_effect(db.read(load_signing_page, act, source=round_id), form)
         ):
@@ -128,7 +139,48 @@ def submit_works(act: Actor, round_id: str, form: SignoffForm, *, signs: bool, u
             raise ConfirmationRequiredError
 
 
-def _submit_entry(act: Actor, round_id: str, form: SignoffForm, *, signs: bool) -> str | None:
+@bp.app_template_global("find_typed_list")
+def _find_typed_list(campaign_id: str) -> typed_lists.TypedList | None:
+    return db.read(typed_lists.find_typed_list, current_actor(), campaign_id)
+
+
+def start_replacement(page: SigningPage, form: SignoffForm) -> ResponseReturnValue | None:
+    """After Change list, put the titles in a new form's box, or else redirect to the list's editor."""
+    if form.replaces_list.data and form.replaces_list.data != page.digests.submission:
+        form.works_titles.data = form.replaces_list.data = ""  # The list has since been changed elsewhere.
+    own = page.own if page.can_answer and request.args.get("list") == "change" else None
+    if own is None or not own.has_submitted or form.replaces_list.data:
+        return None
+    if (typed := _find_typed_list(page.round.campaign_id)) is None:
+        return redirect(url_for("works.show", campaign_id=page.round.campaign_id), 303)
+    form.replaces_list.data = typed.digest
+    form.works_titles.data = f"{typed.text}\n{form.works_titles.data or ''}"
+    if (answer := own.ballot.stands) and answer.reservation and answer.reservation.state != "lifted":
+        form.decision.data = answer.decision.value
+        form.section.data, form.reservation.data = answer.reservation.section_id, answer.reservation.text
+    return None
+
+
+def read_replacement(act: Actor, round_id: str, form: SignoffForm) -> signing_list.ListEntry | None:
+    """Return the titles that an approval gives in place of the company's list, if it does."""
+    return _read_entry(act, round_id, form, signs=True) if form.replaces_list.data else None
+
+
+def bind_replacement(
+    act: Actor, round_id: str, form: SignoffForm, entry: signing_list.ListEntry
+) -> SigningPage | None:
+    """Bind the form to the new list. Return the page to confirm first, for the reasons in `submit_works`."""
+    page = typed_lists.preview_replacement(act, round_id, entry)
+    is_seen, form.submission.data = form.submission.data == page.digests.submission, page.digests.submission
+    if is_seen or not (form.passkey.data or _has_unseen_effect(page, form)):
+        return None
+    form.passkey.data = ""
+    return page
+
+
+def _read_entry(
+    act: Actor, round_id: str, form: SignoffForm, *, signs: bool
+) -> signing_list.ListEntry | None:
     earlier_id = "" if form.works_choice.data == NO_LIST else form.works_choice.data or ""
     if not form.approves or not (form.shown_list.data or earlier_id):
         return None
@@ -141,11 +193,14 @@ def _submit_entry(act: Actor, round_id: str, form: SignoffForm, *, signs: bool) 
             raise ConfirmationRequiredError
         message = msg("Check the lines that are left out of your list, then send the answer again.")
         raise ValidationError([FieldError("works_titles", message)])
-    entry = signing_list.ListEntry(
-        form.works_titles.data or "", form.shown_list.data or "", earlier_id, set(typed.doubted) - typed.kept
-    )
+    shown = form.replaces_list.data or form.shown_list.data or ""
+    return signing_list.ListEntry(form.works_titles.data or "", shown, earlier_id, typed.left_out)
+
+
+def _submit_entry(act: Actor, round_id: str, form: SignoffForm, *, signs: bool) -> str | None:
+    entry = _read_entry(act, round_id, form, signs=signs)
     try:
-        return db.run(signing_list.submit_entry, act, round_id=round_id, entry=entry)
+        return db.run(signing_list.submit_entry, act, round_id=round_id, entry=entry) if entry else None
     except signing_list.UnseenListError as error:
         if signs and form.earlier.data == UNSEEN:
             raise ConfirmationRequiredError from error

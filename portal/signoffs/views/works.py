@@ -87,7 +87,9 @@ def _find_outdated_approval(saved: works.ListView) -> SignoffView | None:
     answer = answers.get(saved.member_id)
     if not (answer and answer.approves and (saved.count or answer.submission_id)):
         return None
-    is_signed = not saved.open and saved.submission and saved.submission.digest == answer.submission_digest
+    is_signed = (
+        saved.is_submitted and saved.submission and saved.submission.digest == answer.submission_digest
+    )
     return None if is_signed else answer
 
 
@@ -150,7 +152,7 @@ def respond_to_upload(
         raise Conflict(campaigns.NO_WORKS_MESSAGE)
     db.read(require_list_unlocked, act, stage.campaign_id)
     if request.form.get("do") == "edit":
-        db.run(participation.reopen_own_list, act, letter_id=stage.letter_id)
+        db.run(participation.reopen_own_list, act, letter_id=stage.letter_id, stays_submitted=True)
         return redirect(url_for("works.show", campaign_id=stage.campaign_id, _anchor="list"), 303)
     if form.validate_on_submit():
         db.run(participation.join_letter, act, letter_id=stage.letter_id)
@@ -202,8 +204,8 @@ def confirm_works(round_id: str | None = None, letter_id: str | None = None) -> 
     stage = db.read(participation.get_own_stage, act, round_id=round_id, letter_id=letter_id)
     if not stage.is_open(act.at):
         return _explain_closed(stage)
-    if stage.round and (response := keep_answer(stage.round.id, answer)):
-        return response
+    if stage.round:
+        keep_answer(stage.round.id, answer)
     if has_changed_settings(request.form, WORKS_SCHEMA):
         return apply_changed_settings(stage.campaign_id)
     if signed_id:

@@ -155,7 +155,7 @@ def test_signer_corrects_one_title_and_keeps_every_other_detail(site, round_id, 
     page = follow(page, "Snu").press("Save", title="Sun")
     assert signed_titles() == ["Snu", "Moon"]
     assert "Submit list" not in page.text
-    follow(page, "Review and sign").press("Approve and sign")
+    follow(page, "Sign again").press("Approve and sign")
     rows = db.fetch(works.load_submission_rows, get_answer(site, round_id).submission_id)
     assert list(rows) == [replace(first, title="Sun"), second]
 
@@ -164,4 +164,4 @@ def test_list_cannot_be_reopened_after_signing_closes(site, round_id, link):
     link.press("Approve and sign", works_titles="Sun", **ANSWER).enter_code()
     page = link.open(f"/rounds/{round_id}/sign").press("View list")
     site.scenario.carry(1, 2)
-    assert "The works list was not changed." in page.press("Edit list").text
+    assert "The works list was not changed." in page.press("Add details or restrict a work").text
