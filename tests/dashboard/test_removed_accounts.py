@@ -76,7 +76,10 @@ def preview_successor(client, scenario, email=RIN.email):
     company = change(scenario, members.get_member).names["en"]
     sheet = f"Company\tContact\tEmail\n{company}\t{RIN.name}\t{email}"
     page = post_form(client, "/members/import", "lines", lines=sheet)
-    return lxml.html.fromstring(page.text).get_element_by_id("import")
+    form = lxml.html.fromstring(page.text).get_element_by_id("import")
+    for answer in form.xpath(".//input[@type='radio'][@value='yes']"):
+        answer.checked = True
+    return form
 
 
 def import_successor(app, scenario, email=RIN.email, code=None, remove_account=True):
@@ -164,8 +167,12 @@ def test_removed_accounts_signature_is_attributed_and_offered_for_voiding(app, d
 @pytest.mark.variation
 def test_import_at_strict_copies_nobody_and_proposes_to_remove_the_replaced_signer(app, draft, kana):
     form = preview_successor(client_for(app, draft.staff.person_id), draft)
-    assert [option.text for option in form.inputs["person-2-0"]] == ["Signs", "Leave out"]
-    assert form.inputs["person-2-1"].xpath("option[@selected]/text()") == ["Remove"]
+    assert [option.text for option in form.inputs["person-2-0"]] == [
+        "As answered above",
+        "Signs",
+        "Leave out",
+    ]
+    assert "Remove:" in form.text_content()
     assert "copied" not in form.text_content()
 
 

@@ -190,6 +190,13 @@ def test_request_to_a_successor_of_the_same_name_does_not_keep_the_account(acme)
 
 
 @pytest.mark.variation
+def test_import_names_the_open_letter_in_its_question(acme):
+    view = acme.send()
+    acme.open_import()
+    assert f"Letter in progress: {view.subject['en']}" in acme.form.text_content()
+
+
+@pytest.mark.variation
 def test_import_shows_the_box_before_it_changes_an_account(acme):
     acme.join()
     acme.open_import()

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import asdict
 from typing import Any, Final
 
 from flask import abort, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
+from sqlalchemy.orm import Session
 from wtforms import BooleanField, HiddenField, RadioField, SelectField, SelectMultipleField, StringField
 from wtforms.validators import Length
 from wtforms.widgets import CheckboxInput
@@ -31,9 +32,10 @@ from portal.members.people.colleagues import CompanyPerson, get_person_entry_id
 from portal.members.people.replacement import find_signer_seat
 from portal.members.people.service import add_colleague
 from portal.members.people.signers import find_company_signer
-from portal.signoffs.requests.holders import list_companies_of, list_unissued_signatures
+from portal.signoffs.requests.holders import list_asked_stages, list_companies_of, list_unissued_signatures
 from portal.signoffs.requests.links import has_two_person_rule
-from portal.signoffs.requests.stage import Stage
+from portal.signoffs.requests.stage import Stage, build_round_stage
+from portal.signoffs.service import list_open_rounds
 from portal.signoffs.views.signers import describe_case
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -45,6 +47,29 @@ _TYPED: Final = "typed"
 _NOBODY: Final = "nobody"
 
 bp.add_app_template_global(get_person_entry_id)
+
+
+@bp.app_template_global("list_pending_letters")
+def _list_pending_letters(member_ids: Iterable[str]) -> list[str]:
+    """Describe the members' letters that are open or await issue, for the questions of an import."""
+    act = current_actor()
+    return [
+        describe_case(stage, act.language) for stage in db.read(_list_pending_stages, act, list(member_ids))
+    ]
+
+
+def _list_pending_stages(session: Session, act: Actor, member_ids: Sequence[str]) -> list[Stage]:
+    stages = {
+        stage.letter_id: stage
+        for member_id in member_ids
+        for stage in (
+            *list_asked_stages(session, member_id),
+            *map(build_round_stage, list_open_rounds(session, member_id)),
+        )
+        if stage.is_open(act.at)
+        or (stage.round and stage.round.leads_to_letter and not stage.round.frozen_at)
+    }
+    return list(stages.values())
 
 
 class _PersonForm(ReplacementForm):

@@ -61,7 +61,7 @@ def store_review(
 
     The review can come from an earlier transaction. Raises `StaleDataError` if the registry has changed
     since, if *shown* is not its digest, or if the preview did not offer to remove its ``accounts``.
-    Raises `ValidationError` for impossible roles.
+    Raises `ValidationError` for impossible roles, or if a required question has no answer.
     If the review ``needs_step_up``, raises `StepUpRequiredError` without a proof that is bound to *shown*.
     """
     require_permission(act, Permission.member_import)
@@ -74,11 +74,8 @@ def store_review(
         or (account_choice and any(seat.id not in account_choice.offered_ids for seat in seats.values()))
     ):
         raise StaleDataError(msg("The member list has changed since the preview. Preview the import again."))
+    _validate_decisions(review)
     new, changed = review.list_companies("new"), review.list_companies("changed")
-    if errors := [
-        FieldError(f"line {one.line}", error) for one in new + changed if (error := one.people.error)
-    ]:
-        raise ValidationError(errors)
     changed_ids = set()
     for company in changed:
         if company.member and company.update:
@@ -100,6 +97,15 @@ def store_review(
     if left_ids := [member.id for member in review.leaving]:
         set_has_left(session, act, member_ids=left_ids, has_left=True)
     return len(new) + len(changed_ids.union(left_ids))
+
+
+def _validate_decisions(review: ImportReview) -> None:
+    if any(company.awaits_answer for company in review.companies):
+        message = msg("Nothing has been imported yet. Answer the questions below, then confirm again.")
+        raise ValidationError([FieldError("", message)])
+    stored = review.list_companies("new") + review.list_companies("changed")
+    if errors := [FieldError(f"line {one.line}", error) for one in stored if (error := one.people.error)]:
+        raise ValidationError(errors)
 
 
 def _with_signer(row: MemberRow, review: PeopleReview) -> MemberRow:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import astuple, dataclass, field, replace
 from functools import cached_property
-from typing import Any
+from typing import Any, Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -24,7 +24,7 @@ from portal.lib.company_names import get_base_key, get_legal_key
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.report import ImportReport
 from portal.members.dto import MemberView, SeatView
-from portal.members.models import Appointee, EndedAccess, Merged
+from portal.members.models import Appointee, EndedAccess, Member, Merged
 from portal.members.people import service as people
 from portal.members.people.access import find_seat, needs_step_up
 from portal.members.people.appointments import map_former_signers
@@ -37,6 +37,7 @@ from portal.members.registry.export import get_member_cells
 from portal.members.registry.importer import Comparison, ImportLine, is_renamed, plan_import, plan_line
 from portal.members.registry.marks import looks_current
 from portal.members.registry.name_index import has_name
+from portal.members.registry.questions import Question
 from portal.members.registry.review_people import (
     LEAVE_OUT,
     Choice,
@@ -46,6 +47,8 @@ from portal.members.registry.review_people import (
     update_person,
 )
 from portal.members.registry.validation import MemberRow
+
+NAME_COLUMNS: Final = frozenset({"name_en", "name_ja", "legal_name"})
 
 
 @dataclass(frozen=True)
@@ -59,7 +62,9 @@ class Decisions:
     removes_accounts: bool | None = None
     """Whether removed people also lose their seats. None until staff have seen that choice."""
     proposes_leaving: bool = False
-    """Whether a lapsed member leaves by default. Only a preview sets this, and its form sends each choice."""
+    """Whether a lapsed member leaves by default. For programs only: the page asks instead."""
+    requires_answers: bool = False
+    """Whether each `Question` is asked, and answered in ``choices``. Programs and older forms have none."""
 
 
 @dataclass(frozen=True)
@@ -69,6 +74,8 @@ class CompanyReview:
     ``notes`` say why it needs a look. ``may_leave`` is set for a current member whose status is not current.
     Staff then choose between ``left``, which sets ``leaves``, and the action ``stay_action``.
     ``lapsed_status`` is the company's status if it is not current, and ``lines`` are all its rows.
+    ``answers`` has its questions, and ``asked_keys`` the keys of the choices that follow them.
+    If a change of name or people was declined, ``proposal`` is the company with that change.
     """
 
     new: MemberRow
@@ -83,6 +90,14 @@ class CompanyReview:
     stay_action: str = LEAVE_OUT
     lapsed_status: str = ""
     lines: tuple[int, ...] = ()
+    answers: Mapping[Question, bool | None] = field(default_factory=dict)
+    asked_keys: Collection[str] = ()
+    proposal: CompanyReview | None = None
+
+    @property
+    def awaits_answer(self) -> bool:
+        """Whether staff must answer a question about it before anything is imported."""
+        return any(answer is None and not question.undoes for question, answer in self.answers.items())
 
     @property
     def outcome(self) -> str:
@@ -100,7 +115,7 @@ class CompanyReview:
             return self.may_leave or (
                 not self.member and any(one.lapsed_status for one in self.people.entries)
             )
-        return bool(self.notes or self.people.error)
+        return bool(self.notes or self.answers or self.people.error)
 
     @property
     def is_edited(self) -> bool:
@@ -112,7 +127,7 @@ class CompanyReview:
     def renames(self) -> bool:
         """Whether updating changes a printed name, which a company that has signed must confirm."""
         changes = self.update.changes if self.update else ()
-        return any(change.column in {"name_en", "name_ja", "legal_name"} for change in changes)
+        return any(change.column in NAME_COLUMNS for change in changes)
 
 
 @dataclass(frozen=True)
@@ -147,6 +162,15 @@ class ImportReview:
         ]
 
     @cached_property
+    def questions(self) -> dict[Question, list[CompanyReview]]:
+        """Each question, with the companies that its answer covers."""
+        questions: dict[Question, list[CompanyReview]] = {}
+        for company in self.companies:
+            for question in company.answers:
+                questions.setdefault(question, []).append(company)
+        return questions
+
+    @cached_property
     def digest(self) -> str:
         """A digest of all that the page says about each choice, whichever is chosen."""
         return digest_of(
@@ -154,7 +178,10 @@ class ImportReview:
                 [
                     get_member_cells(company.new),
                     company.member and [company.member.digest, bool(company.member.left_at)],
-                    company.update and get_member_cells(company.update.row),
+                    # The names are covered above. Only a form with questions is offered a former one.
+                    company.update
+                    and company.member
+                    and get_member_cells(replace(company.update.row, names=company.member.names)),
                     [company.action.default, *company.action.options, company.may_leave],
                     [
                         [
@@ -167,7 +194,7 @@ class ImportReview:
                     ],
                     *(one.stored_role for one in company.people.entries if company.people.has_other_signer),
                 ]
-                for company in self.companies
+                for company in (one.proposal or one for one in self.companies)
             ]
         )
 
@@ -279,6 +306,7 @@ class _Reviewer:
             self._ended.setdefault(member_id, set()).add(key)
         self._appointed_ids = set(session.scalars(sa.select(Appointee.member_id)))
         self._merged_ids = set(session.scalars(sa.select(Merged.member_id)))
+        self._blanked_ids = set(session.scalars(sa.select(Member.id).where(Member.blanked_email != "")))
         self._by_address = {
             one.contact_email.casefold(): one for one in comparison.members if not one.left_at
         }
@@ -299,6 +327,73 @@ class _Reviewer:
                 self.lines.setdefault(hits[0].id, line)
 
     def review(self, company: SheetCompany) -> CompanyReview:
+        review = self._propose(company)
+        if not (self._decisions.requires_answers and review.member and review.action.value == "update"):
+            return review
+        return self._ask_about_people(company, self._ask_about_name(review, review.member), review.member)
+
+    def _ask_about_name(self, review: CompanyReview, member: MemberView) -> CompanyReview:
+        # A doubtful match is updated only if staff chose that in its row, which shows the new name.
+        if not (review.update and review.renames) or (review.stay_action == LEAVE_OUT and not member.left_at):
+            return review
+        names = [change.after for change in review.update.changes if change.column in NAME_COLUMNS]
+        undoes = all(has_name(member, name, or_had=True) and not has_name(member, name) for name in names)
+        return self._ask(review, Question("name", undoes=undoes), update=_keep_names(review.update, member))
+
+    def _ask_about_people(
+        self, company: SheetCompany, review: CompanyReview, member: MemberView
+    ) -> CompanyReview:
+        kept_roles = self._map_kept_roles(review.people, member)
+        if not kept_roles:
+            return review
+        asked = [one for one in review.people.entries if one.role.key in kept_roles]
+        question = Question("people", undoes=any(one.was_removed for one in asked))
+        stored = {address_key(one.stored.email): one.stored for one in asked if one.stored}
+        listed = [(mark, stored.get(address_key(one.email), one)) for mark, one in company.people]
+        roles = {one.role.key: self._decisions.choices.get(one.role.key, "") for one in review.people.entries}
+        kept = self._review_people(
+            replace(company, people=listed), member, roles | kept_roles, is_added=False
+        )
+        return self._ask(replace(review, asked_keys={*review.asked_keys, *kept_roles}), question, people=kept)
+
+    def _map_kept_roles(self, review: PeopleReview, member: MemberView) -> dict[str, str]:
+        """Return the roles that No gives to those whom only a guess would appoint, replace or remove."""
+        choices = self._decisions.choices
+        guessed = [one for one in review.entries if choices.get(one.role.key) not in one.role.options]
+        is_chosen = any(choices.get(one.role.key) == "signs" for one in review.entries)
+        # A first signer replaces nobody, but the successor of a cleared address receives its letters.
+        had_signer = (
+            member.contact_email or member.id in self._comparison.signers or member.id in self._blanked_ids
+        )
+        roles = {}
+        for one in guessed:
+            changes_signer = (one.role.value == "signs") != (one.stored_role == "signs") or one.renames_signer
+            returns = one.was_removed and one.role.value != LEAVE_OUT
+            if one.role.value == "remove" or returns or (changes_signer and had_signer and not is_chosen):
+                roles[one.role.key] = (
+                    "copied" if is_chosen and one.stored_role == "signs" else one.stored_role
+                )
+        return roles
+
+    def _ask(self, review: CompanyReview, question: Question, **if_declined: Any) -> CompanyReview:
+        """Add a question. No sets the fields *if_declined*, and so does skipping an optional question."""
+        answer = question.read_answer(self._decisions.choices, review.line)
+        review = replace(review, answers={**review.answers, question: answer})
+        is_declined = question.undoes if answer is None else not answer
+        return replace(review, proposal=review.proposal or review, **if_declined) if is_declined else review
+
+    def _choose_action(self, line: int, question: Question | None) -> tuple[str, dict[Question, bool | None]]:
+        """Return the row's action and answers. A choice in the row outranks a *question* about membership."""
+        chosen = self._decisions.choices.get(f"company-{line}", "")
+        if chosen or question is None:
+            return chosen, {}
+        if not self._decisions.requires_answers:
+            return "left" if question.status and self._decisions.proposes_leaving else "", {}
+        answer = question.read_answer(self._decisions.choices, line)
+        if_yes, otherwise = ("update", LEAVE_OUT) if question.undoes else ("left", "update")
+        return if_yes if answer else otherwise, {question: answer}
+
+    def _propose(self, company: SheetCompany) -> CompanyReview:
         comparison, row = self._comparison, company.row
         member, default, note = self._match(company.line, row)
         notes = [note] if note else []
@@ -321,14 +416,16 @@ class _Reviewer:
             notes.append(msg("Its status is “%(status)s”.", status=lapsed_status))
         may_leave = bool(lapsed_status and member and is_own and not member.left_at)
         key = f"company-{company.line}"
-        chosen = self._decisions.choices.get(key, "")
-        if may_leave and not chosen and self._decisions.proposes_leaving:
-            # A doubtful match may be another company, and a row without a status may be a current person.
-            chosen = "left" if default == "update" and all(company.statuses) else default
+        question = _find_membership_question(company, update, default, lapsed_status)
+        chosen, answers = self._choose_action(company.line, question)
+        if may_leave and (self._decisions.requires_answers or self._decisions.proposes_leaving):
+            chosen = chosen or default
         is_name_taken = any(comparison.find_holders(name) for name in row.names.values())
         options = (*(() if is_name_taken else ("add",)), *(("update",) if update else ()), LEAVE_OUT)
         action = Choice.read(key, options, LEAVE_OUT if lapsed_status else default, {key: chosen})
-        persons = self._review_people(company, member if update else None, is_added=action.value == "add")
+        persons = self._review_people(
+            company, member if update else None, self._decisions.choices, is_added=action.value == "add"
+        )
         taken: dict[str, Any] = dict.fromkeys(comparison.find_taken(row, None))
         new = replace(comparison.with_country(company), **taken)
         return CompanyReview(
@@ -344,10 +441,12 @@ class _Reviewer:
             stay_action=default,
             lapsed_status=lapsed_status,
             lines=tuple(company.lines),
+            answers=answers,
+            asked_keys=(key,) if answers else (),
         )
 
     def _review_people(
-        self, company: SheetCompany, member: MemberView | None, *, is_added: bool
+        self, company: SheetCompany, member: MemberView | None, choices: Mapping[str, str], *, is_added: bool
     ) -> PeopleReview:
         member_id = member.id if member else ""
         # Adding a company although all its rows are lapsed overrules their status.
@@ -357,13 +456,14 @@ class _Reviewer:
             member,
             colleagues=self._comparison.colleagues.get(member_id, ()),
             ended=self._ended.get(member_id, ()),
-            choices=self._decisions.choices,
+            choices=choices,
             copy_all=self._decisions.copy_all,
             is_added=is_added,
             is_strict=self.is_strict,
             other_signer=self._find_other_signer(company, member) if member else None,
             lapsed_statuses=() if is_overruled else self._lapsed,
             former_signers=self._former.get(member_id, ()),
+            proposes_removed=self._decisions.requires_answers,
         )
 
     def _find_other_signer(self, company: SheetCompany, member: MemberView) -> CompanyPerson | None:
@@ -444,11 +544,31 @@ class _Reviewer:
         kept = {*comparison.find_taken(row, member), *comparison.find_known_names(row, member)}
         if comparison.find_by_identifier(row) == member:  # With its code, a row can correct the spelling.
             kept -= {f"name_{language}" for language, name in row.names.items() if has_name(member, name)}
+        if self._decisions.requires_answers:  # Staff are asked whether a former name returns.
+            kept -= {f"name_{language}" for language, name in row.names.items() if not has_name(member, name)}
         if company.people or (member.contact_email and "contact_email" in comparison.parsed.columns):
             kept |= CONTACT_FIELDS  # People are decided one by one, and an empty cell removes nobody.
         filled = frozenset(key for key, text in company.values.items() if text)
         restored = replace(member, left_at=None)
         return replace(plan_line(company.line, row, filled - kept, restored), member=member)
+
+
+def _find_membership_question(
+    company: SheetCompany, update: ImportLine | None, default: str, lapsed_status: str
+) -> Question | None:
+    if update and update.member and update.member.left_at:
+        return None if lapsed_status else Question("membership", undoes=True)
+    # A doubtful match may be another company, and a row without a status may be a current person.
+    may_have_left = lapsed_status and default == "update" and all(company.statuses)
+    return Question("membership", lapsed_status) if may_have_left else None
+
+
+def _keep_names(update: ImportLine, member: MemberView) -> ImportLine:
+    return replace(
+        update,
+        row=replace(update.row, names=member.names, legal_name=member.legal_name, reading=member.reading),
+        changes=tuple(one for one in update.changes if one.column not in {*NAME_COLUMNS, "name_kana"}),
+    )
 
 
 def _note_differences(company: SheetCompany) -> list[LazyMessage]:

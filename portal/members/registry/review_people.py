@@ -8,6 +8,7 @@ from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.identity.people.email_addresses import address_key
+from portal.members.authority_rules import is_same_person_name
 from portal.members.dto import MemberView
 from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson
 from portal.members.people.service import get_contact
@@ -50,6 +51,12 @@ class PersonReview:
     in_sheet: bool
     was_removed: bool
     lapsed_status: str = ""
+
+    @property
+    def renames_signer(self) -> bool:
+        """Whether the signer's address gets another name, which at a shared mailbox is another person."""
+        name = self.stored.name if self.stored and self.stored_role == "signs" else ""
+        return bool(name) and not is_same_person_name(name, self.person.name)
 
 
 @dataclass(frozen=True)
@@ -126,16 +133,18 @@ def review_people(
     other_signer: CompanyPerson | None = None,
     lapsed_statuses: Collection[str] = (),
     former_signers: Collection[str] = (),
+    proposes_removed: bool = False,
 ) -> PeopleReview:
     """Give everyone a role. *ended* has the keys of the addresses whose access to *member* was ever ended.
 
     Nobody is copied at Strict assurance, so there ``copied`` only keeps someone who is already listed.
     *other_signer* signs instead of the member's contact. It has no address if nobody signs.
     Someone with one of the *lapsed_statuses* gets no role, and none of the *former_signers* succeeds them.
+    With *proposes_removed*, the sheet's first choice is proposed even if their access was ended.
     """
     roster = _Roster(company, get_contact(member) if member else None, other_signer, colleagues, ended)
     roster.mark_lapsed(company, lapsed_statuses)
-    roster.propose_signer(former_signers)
+    roster.propose_signer(former_signers, proposes_removed=proposes_removed)
     sheet, stored, signer = roster.sheet, roster.stored, roster.proposed_signer
     keys = {key: f"person-{company.line}-{number}" for number, key in enumerate({**sheet, **stored})}
     chosen = {key: choices.get(name) for key, name in keys.items()}
@@ -212,7 +221,7 @@ class _Roster:
         is_company_status = all(status in lapsed_statuses for status in company.statuses)
         self._leaving = set() if is_company_status else self.lapsed.keys() & self.stored.keys()
 
-    def propose_signer(self, former_signers: Collection[str]) -> None:
+    def propose_signer(self, former_signers: Collection[str], *, proposes_removed: bool) -> None:
         """Find the sheet's first choice among its current people, and who signs as a result."""
         passed_over = {*self.lapsed, *(former_signers if self._signer_key in self._leaving else ())}
         current = {key: entry for key, entry in self.sheet.items() if key not in passed_over}
@@ -220,7 +229,7 @@ class _Roster:
             (key for key in (*current, *self.stored) if key not in passed_over | self.removed), ""
         )
         present = self._signer_key if self.contact_key in self._leaving else self.contact_key
-        first = _propose_signer(current, present, self.removed)
+        first = _propose_signer(current, present, () if proposes_removed else self.removed)
         self._first_key = first = successor if first in self._leaving else first
         self._is_replaced = first != self.contact_key and self.contact_key not in {*self.sheet, *self.lapsed}
         self._is_namesake = bool(
@@ -269,7 +278,7 @@ class _Roster:
                 email=person.email,
             )
             for key, (_, person) in self.sheet.items()
-            if key in self.removed and key not in self.lapsed
+            if key in self.removed and key not in {*self.lapsed, self._first_key}
         ]
         notes += [
             msg("%(email)s has the status “%(status)s”.", email=person.email, status=self.lapsed[key])
@@ -283,7 +292,7 @@ class _Roster:
             notes.append(msg("The sheet has a new address in place of %(email)s.", email=email))
         elif self._signer_key not in {"", self.proposed_signer, *self._leaving}:
             email = self.stored[self._signer_key].email
-            notes.append(msg("The sheet names another signer. Check what happens to %(email)s.", email=email))
+            notes.append(msg("This file could replace the signer, %(email)s.", email=email))
         if self.contact_key not in {"", self._signer_key, self._first_key, *self._leaving}:
             email = self.stored[self.contact_key].email
             notes.append(

@@ -34,7 +34,8 @@ from portal.members.forms.registry import (
 from portal.members.forms.replacement import ReplacementForm
 from portal.members.registry.applying import store_review
 from portal.members.registry.columns import MAX_BYTES
-from portal.members.registry.review import Decisions, ImportReview, review_import
+from portal.members.registry.questions import Question
+from portal.members.registry.review import NAME_COLUMNS, Decisions, ImportReview, review_import
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -52,6 +53,11 @@ from portal.web.responses import flash_and_redirect, flash_message
 _PASTED = "text:"
 _COMPRESSED = "zlib:"
 _MAX_NAMES = 5
+_QUESTION_FIELDS = {
+    "membership": {"status"},
+    "people": {"contact_name", "contact_email", "contact_mark"},
+    "name": NAME_COLUMNS,
+}
 _OPTION_LABELS = {
     "add": msg("Add"),
     "update": msg("Update this member"),
@@ -87,7 +93,7 @@ def _preview_import(errors: tuple[FieldError, ...] = ()) -> ResponseReturnValue:
         choices, errors = previous, tuple(error.problems)
     # Decisions name lines, which mean nothing in another sheet.
     decisions = _read_decisions() if choices.columns or choices.file == previous.file else Decisions()
-    decisions = replace(decisions, proposes_leaving=True)
+    decisions = replace(decisions, requires_answers=True)
     review = db.read(review_import, act, data=data, choices=choices, decisions=decisions)
     if not review.report.fields and choices != previous:
         # The chosen encoding or sheet is unreadable. Keep the controls on the page, to choose another.
@@ -117,7 +123,11 @@ def _preview_import(errors: tuple[FieldError, ...] = ()) -> ResponseReturnValue:
 
 def _arrange_preview(review: ImportReview) -> dict[str, Any]:
     """Return the template's values that count the companies, group them and say which controls apply."""
-    outcomes = Counter("left" if company.leaves else company.outcome for company in review.companies)
+    outcomes = Counter(
+        "left" if company.leaves else company.outcome
+        for company in review.companies
+        if not company.awaits_answer
+    )
     doubtful = [company for company in review.companies if company.needs_check]
     others = [company for company in review.companies if not company.needs_check]
     # An edited row stays in view, because its choices exist only in its controls.
@@ -138,12 +148,27 @@ def _arrange_preview(review: ImportReview) -> dict[str, Any]:
         "changed": changed,
         "unchanged": unchanged,
         "shows_unchanged": shows_unchanged,
-        "only_adds": outcomes["new"] and not (outcomes["changed"] or review.leaving),
+        "only_adds": outcomes["new"] and not (outcomes["changed"] or review.leaving or review.questions),
+        "question_fields": _QUESTION_FIELDS,
+        "question_columns": {question: _list_headings(review, question) for question in review.questions},
+        # A status that has a question needs its checkbox only to add companies.
+        "asked_statuses": {question.status for question in review.questions}
+        - {one.lapsed_status for one in review.companies if not one.member},
         "further_people": len(further),
         "can_copy": not review.is_strict and bool(review.decisions.copy_all or further),
         "has_listed_people": any(entry.stored for one in shown for entry in one.people.entries),
         "has_other_signers": any(one.people.has_other_signer for one in shown),
     }
+
+
+def _list_headings(review: ImportReview, question: Question) -> list[str]:
+    """Return the headings of the columns that raised a question."""
+    keys = set(_QUESTION_FIELDS[question.kind])
+    entries = (entry for company in review.questions[question] for entry in company.people.entries)
+    if question.kind == "people" and any(entry.lapsed_status for entry in entries):
+        keys |= {"status", "contact_status"}
+    columns = zip(review.report.headings, review.report.fields, strict=True)
+    return [heading for heading, key in columns if heading and key in keys]
 
 
 def _save_corrections(data: bytes | str, choices: ImportChoices, report: ImportReport) -> None:
@@ -167,7 +192,12 @@ def _read_decisions() -> Decisions:
     statuses = {status: status in current for status in form.getlist("status")}
     removes_accounts = "remove_account" in form if "offers_accounts" in form else None
     return Decisions(
-        form.to_dict(), statuses, set(form.getlist("left")), "copy_all" in form, removes_accounts
+        form.to_dict(),
+        statuses,
+        set(form.getlist("left")),
+        "copy_all" in form,
+        removes_accounts,
+        requires_answers="has_questions" in form,
     )
 
 
@@ -218,7 +248,9 @@ def confirm() -> ResponseReturnValue:
         db.run(store_review, act, review=review, shown=shown, account_choice=form.get_account_choice())
     except StepUpRequiredError as error:
         return _preview_import(to_form_errors(error))
-    except (StaleDataError, ValidationError):
+    except ValidationError as error:
+        return _preview_import(to_form_errors(error)) if review.questions else _preview_again()
+    except StaleDataError:
         return _preview_again()
     _flash_result(review)
     return redirect(url_for("members.index"), 303)

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from portal import db
 from portal.core.errors import StaleDataError, ValidationError
 from portal.core.permissions import Role
+from portal.jobs.models import Job
 from portal.lib.tables.choices import ImportChoices
 from portal.members import service as members
 from portal.members.models import EndedAccess
@@ -426,12 +427,12 @@ SHEET_ROWS = st.lists(
 )
 
 
-def write_sheet(rows):
-    lines = ["Company,Member code,Votes,Category,Contact,Job title,Email,Status"]
+def write_sheet(rows, heading="Status", suffix="Ltd"):
+    lines = [f"Company,Member code,Votes,Category,Contact,Job title,Email,{heading}"]
     for company, name, status, blanks in rows:
         cells = [company, "5", "film", f"{name} Vale", "Director", f"{name}@{company}.example".lower()]
         cells = ["" if position in blanks else text for position, text in enumerate(cells)]
-        lines.append(",".join([f"{company} Ltd", *cells, status]))
+        lines.append(",".join([f"{company} {suffix}", *cells, status]))
     return "\n".join(lines).encode()
 
 
@@ -463,6 +464,91 @@ def test_result_equals_the_preview_whatever_lapses_or_is_blanked(database, sheet
                 assert all(old in {new, None, 1, ""} for old, new in zip(stored, cells, strict=True))
             for member_id, colleagues in list_colleagues(session).items() if appoints else ():
                 appoint_signer(session, STAFF, member_id, colleagues[0])
+
+
+def answer_all(review, answer):
+    choices = {}
+    for question, companies in review.questions.items():
+        choices[question.key] = answer
+        choices[f"{question.key}-lines"] = " ".join(str(company.line) for company in companies)
+    return choices
+
+
+def review_on_page(session, data, choices):
+    decisions = Decisions(choices, copy_all=True, requires_answers=True)
+    return review_import(session, STAFF, data=data, choices=ImportChoices(), decisions=decisions)
+
+
+def list_consequences(session):
+    """Return the endings of access, and the jobs, which pass on open letters and announce new names."""
+    return set(session.scalars(sa.union(sa.select(EndedAccess.id), sa.select(Job.id))))
+
+
+PARTIAL_SHEETS = st.builds(
+    write_sheet,
+    SHEET_ROWS,
+    st.sampled_from(["Status", "AGM dinner", "Insurance certificate", "Contact status"]),
+    st.sampled_from(["Ltd", "LTD", "Ltd (OWES SUBS)"]),
+)
+
+
+@pytest.mark.variation
+@settings(max_examples=600 if SOAK else 30, deadline=None, suppress_health_check=list(HealthCheck))
+@given(
+    steps=st.lists(st.tuples(PARTIAL_SHEETS, st.sampled_from(["", "no", "yes"])), min_size=2, max_size=4),
+    appoints=st.booleans(),
+)
+def test_nobody_loses_access_or_is_renamed_or_sent_a_letter_without_a_yes(database, steps, appoints):
+    first = write_sheet([(company, name, "", ()) for company in ("Alder", "Birch") for name in ("Ida", "Bo")])
+    with database.sessions() as session:  # Never committed, so each example starts empty.
+        for data, answer in [(first, "yes"), *steps]:
+            before, consequences = describe_registry(session), list_consequences(session)
+            shown = review_on_page(session, data, {})
+            review = review_on_page(session, data, answer_all(shown, answer))
+            try:
+                store_review(session, STAFF, review=review, shown=shown.digest)
+            except ValidationError:
+                assert answer != "no"
+                assert describe_registry(session) == before
+            if answer != "yes":
+                after = describe_registry(session)
+                assert list_consequences(session) == consequences
+                for name, (_, signer, copied) in before.items():
+                    _, new_signer, new_copied = after[name]
+                    assert not signer or signer.email == new_signer.email
+                    assert {one.email for one in copied} <= {
+                        one.email for one in (new_signer, *new_copied) if one
+                    }
+            for member in members.list_members(session, STAFF) if appoints and data is first else ():
+                appoint_signer(session, STAFF, member.id, list_colleagues(session)[member.id][0])
+
+
+def test_answer_covers_only_the_companies_that_were_listed():
+    load(OTTER)
+    choices = {"change-people": "yes", "change-people-lines": "3 22"}
+    with pytest.raises(ValidationError):
+        load(OTTER.replace(IDA, BO), choices=choices, requires_answers=True)
+    load(OTTER.replace(IDA, BO), choices=choices | {"change-people-lines": "2"}, requires_answers=True)
+    assert otter_people() == (BO, [], [IDA])
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("roles", "answer", "expected"),
+    [
+        ({"person-2-1": "signs"}, "yes", (IDA, [], [])),
+        ({"person-2-0": "copied"}, "no", (IDA, [BO], [])),
+        ({"person-2-0": "signs"}, "no", (BO, [IDA], [])),
+        ({"person-2-0": "signs", "person-2-1": "remove"}, "", (BO, [], [IDA])),
+    ],
+)
+def test_role_chosen_in_a_row_outranks_the_answer(roles, answer, expected):
+    load(OTTER)
+    text = f"{HEAD}\nOtter Films Ltd,Bo Li,{BO}"
+    load(
+        text, choices=answer_all(preview(text, requires_answers=True), answer) | roles, requires_answers=True
+    )
+    assert otter_people() == expected
 
 
 @pytest.mark.parametrize(("address", "status"), [(IDA, "Active"), ("", "Active"), (IDA, "")])

@@ -151,9 +151,9 @@ def submit_preview(staff, page, action=None, **changes):
 @pytest.mark.parametrize(
     ("changes", "result", "count"),
     [
-        ({}, "Has left", 2),
+        ({"company-3": "left"}, "Has left", 2),
         ({"company-3": "update"}, "Stays a member", 3),
-        ({"company-3": []}, "Stays a member", 3),
+        ({"company-3": [], "has_questions": []}, "Stays a member", 3),
     ],
 )
 def test_lapsed_member_leaves_only_through_the_choice_in_the_preview(staff, changes, result, count):
@@ -162,12 +162,73 @@ def test_lapsed_member_leaves_only_through_the_choice_in_the_preview(staff, chan
         staff, "Company,Status\nOtter Ltd,Active\nWren Ltd,Lapsed\nLark Ltd,Active\nKite Ltd,Lapsed"
     )
     assert (
-        page.index("1 new · 1 leaving · 1 unchanged · 1 left out")
-        < page.index("Apply changes")
+        page.index("1 to decide · 1 new · 1 unchanged · 1 left out")
         < page.index("Wren")
+        < page.index("Apply changes")
     )
     assert f"{result}: Wren Ltd" in submit_preview(staff, page, **changes)
     assert len(db.read(members.list_members, system_actor(NOW))) == count
+
+
+def answer_all(page, answer):
+    return dict.fromkeys(lxml.html.fromstring(page).xpath("//input[@type='radio']/@name"), answer)
+
+
+def list_contacts():
+    listed = db.read(members.list_members, system_actor(NOW))
+    return [(one.names, one.contact_name, one.contact_email) for one in listed]
+
+
+OTTER = "Member code,Company,Contact,Email\nM7,Otter Ltd,Ida Voss,ida@otter.example"
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("sheet", "column"),
+    [
+        ("Company,AGM dinner\nOtter Ltd,Cancelled", "AGM dinner"),
+        ("Company,Contact,Email,Signer\nOtter Ltd,Bo Li,bo@otter.example,No", "Contact · Email · Signer"),
+        (OTTER.replace("Ida Voss", "Bo Li"), "Contact"),
+        (OTTER.replace("Ltd", "Ltd (OWES SUBS)"), "Company"),
+        (OTTER.replace("Otter", "OTTER"), "Company"),
+    ],
+)
+def test_import_asks_before_a_change_and_the_right_sheet_undoes_it(staff, sheet, column):
+    submit_preview(staff, preview_lines(staff, OTTER))
+    before, page = list_contacts(), preview_lines(staff, sheet)
+    assert page.index(f"From the column: {column}") < page.index("Apply changes")
+    assert "Answer the questions below" in submit_preview(staff, page)
+    assert "Nothing has been imported" not in submit_preview(staff, page, **answer_all(page, "no"))
+    assert list_contacts() == before
+    submit_preview(staff, page, **answer_all(page, "yes"))
+    page = preview_lines(staff, OTTER)
+    submit_preview(staff, page)
+    assert list_contacts() != before
+    submit_preview(staff, page, **answer_all(page, "yes"))
+    assert list_contacts() == before
+
+
+@pytest.mark.variation
+def test_import_form_without_questions_still_replaces_the_signer(staff):
+    submit_preview(staff, preview_lines(staff, OTTER))
+    submit_preview(staff, preview_lines(staff, OTTER.replace("ida@", "bo@")), has_questions=[])
+    assert list_contacts()[0][2] == "bo@otter.example"
+
+
+@pytest.mark.variation
+def test_import_needs_one_answer_for_each_status_and_none_if_first_or_unchanged(staff):
+    active, lapsed = ["Active"] * 200, ["Lapsed", "Resigned", "Expired"] * 10 + ["Active"] * 170
+    for statuses, questions, count in (
+        (active, 0, 200),
+        (active, 0, 200),
+        (lapsed, 3, 170),
+        (lapsed, 0, 170),
+    ):
+        rows = [f"Press {n} Ltd,pat@press{n}.example,{status}" for n, status in enumerate(statuses)]
+        page = preview_lines(staff, "\n".join(["Company,Email,Status", *rows]))
+        answers = answer_all(page, "yes")
+        assert "Nothing has been imported" not in submit_preview(staff, page, **answers)
+        assert (len(answers), len(list_contacts())) == (questions, count)
 
 
 @pytest.mark.variation

@@ -130,6 +130,7 @@ class Replacement:
     def open_import(self):
         self.fill(self.client.get("/members/import"), "lines")
         self.fill(self.post(lines=f"Company\tContact\tEmail\n{ACME}\t{RIN.name}\t{RIN.email}"))
+        self.form.fields["change-people"] = "yes"
 
     def open_import_keeping_access(self):
         self.open_import()
