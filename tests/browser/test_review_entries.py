@@ -36,7 +36,10 @@ def test_links_and_the_language_switch_keep_the_entries(page: Page) -> None:
     page.get_by_label("More than half").check()
     for label in ("Edit letter", "Change recipients", "Add exhibits", "Change signers"):
         message.fill(f"Before {label}")
-        page.get_by_role("link", name=label).first.click()
+        link = page.get_by_role("link", name=label, include_hidden=True).first
+        for summary in link.locator("xpath=ancestor::details[not(@open)]/summary").element_handles():
+            summary.click()
+        link.click()
         page.wait_for_url(lambda url: url != review)
         page.goto(review)
         expect(message).to_have_value(f"Before {label}")
