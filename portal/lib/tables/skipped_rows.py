@@ -38,6 +38,7 @@ _TOTAL: Final = re.compile(
     re.IGNORECASE,
 )
 _QUANTITY: Final = re.compile(rf"-|[-¥$€]?\d[\d,.]*\s*(?:%|円|{_UNIT})?", re.IGNORECASE)
+_FIGURE: Final = re.compile(rf"[\d\W]+|{_QUANTITY.pattern}", re.IGNORECASE)
 _YEAR: Final = re.compile(r"(?:1[89]|20)\d\d")
 _NOTE: Final = re.compile(
     r"※|\*+ |\(注\d*\)|(?:注\d*|注記|備考|出典|出所|作成者?|作成日|出力日時?|更新日"
@@ -189,7 +190,9 @@ class _BlockScanner:
             return False
         label = next(iter(cells.values()))
         others = {p: unicodedata.normalize("NFKC", text) for p, text in cells.items() if text != label}
-        if not all(map(_QUANTITY.fullmatch, others.values())):
+        # A total may hold durations and other figures. With words, it may be an entry that lacks its title.
+        has_key = any(position in cells for position in self.keys)
+        if not all(map((_QUANTITY if has_key else _FIGURE).fullmatch, others.values())):
             return False
         if any(self.block.fields[position] and _YEAR.fullmatch(text) for position, text in others.items()):
             return False

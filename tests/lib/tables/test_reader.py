@@ -119,6 +119,11 @@ def test_a_header_reveals_the_separator_of_a_short_table_with_many_notes():
     assert titles(read_table(text, SCHEMA)) == "Ash"
 
 
+def test_total_with_a_duration_is_skipped_only_if_it_has_no_title():
+    table = read("Code,Title,Length|Total,,0:03:21|a1,Ash,0:02:10|,Total,0:01:11")
+    assert titles(table) == "Ash|Total"
+
+
 def test_user_choices_override_header_and_column_detection():
     text = "Title,Label,Out|Ash,Elm,2001|Oak,Fir,2002"
     assert read(text, saved_columns={"label": "title", "out": None}).layout.fields == (None, "title", None)
