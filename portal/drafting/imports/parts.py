@@ -67,6 +67,7 @@ PART_LABELS: Final[Mapping[Part, LazyMessage]] = {
 }
 
 _DOCKET_NUMBER: Final = re.compile(r"[A-Z]{2}[-–]\d")
+_SHORT_PHRASE: Final = re.compile(r"[^\d:ぁ-鿿]{2,50}")
 _JAPANESE_PERSON: Final = re.compile(
     r"(?P<office>\S+(?:長|[知理幹]事|世話人) )?[一-鿿々]{1,3} [ぁ-鿿々]{1,3}"
 )
@@ -287,6 +288,7 @@ def _find_salutation(passages: Sequence[Passage]) -> range:
     body_start = _find_body(passages)
     if not indexes and 0 < body_start < len(passages) and _is_bare_salutation(passages[body_start - 1]):
         indexes = [body_start - 1]
+    indexes = indexes or [n for n in range(2, body_start - 1) if _is_lone_greeting(passages, n)][:1]
     last = max((n for n in indexes if n <= body_start), default=min(indexes, default=-1))
     first = last
     while first - 1 in indexes:
@@ -294,6 +296,36 @@ def _find_salutation(passages: Sequence[Passage]) -> range:
     while last + 1 in indexes:
         last += 1
     return range(first, last + 1) if indexes else range(0)
+
+
+def _is_lone_greeting(passages: Sequence[Passage], index: int) -> bool:
+    """Return True for a line of its own between the recipient's address and the subject.
+
+    It must end with a comma, a lower-case word or a word of the address, unlike a country or a department.
+    """
+    head, passage, subject = passages[:index], passages[index], passages[index + 1]
+    known = _match_head(passages[: index + 2])
+    last_word = passage.line.rpartition(" ")[2]
+    is_personal = last_word.islower() or any(last_word in p.line.split() for p in head)
+    is_name = conventions.ADDRESSED.match(passage.line) or passage.has(conventions.ORGANIZATION)
+    # Where every line is a paragraph, only a street number or postcode shows that the address has ended.
+    is_after_address = head[-2].block == head[-1].block or any(
+        re.search(r"\d", p.line) for p in head[-2:] if not _match_head_line(p)
+    )
+    has_own_comma = last_word.endswith(",") and not head[-1].line.endswith(",")
+    return bool(
+        head[-1].block != passage.block != subject.block
+        and (has_own_comma or (is_after_address and is_personal and not is_name))
+        and _SHORT_PHRASE.fullmatch(passage.line)
+        and not (passage.is_emphasized or passage.has(conventions.CONTACT))
+        and known.keys().isdisjoint({index - 1, index})
+        and index - 1 in _find_recipient(head, known, has_salutation=False, language="en")
+        and (
+            known.get(index + 1) is Part.subject
+            or subject.is_emphasized
+            or _starts_with_plain_subject(passages[index + 1 :])
+        )
+    )
 
 
 def _is_bare_salutation(passage: Passage) -> bool:

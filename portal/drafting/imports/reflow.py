@@ -64,14 +64,11 @@ def reflow(text: str, body: Body, default_margin: int = 0) -> list[str]:
     widths = [*map(_measure, find_broken_lines([*filter(None, lines)]))]
     margin = median_high(widths or [default_margin])
     overlong = sum(_measure(line) > 1.4 * margin and not _is_structured(line) for line in lines)
-    if not MIN_WRAPPED_LINE <= margin <= _MAX_MARGIN or overlong > len(widths):
-        marked = _find_symbol_notes(lines)
-        return [
-            _report_note(line, body) if n in marked else line.lstrip("\f") for n, line in enumerate(lines)
-        ]
     words = {*re.findall(r"\w+(?:-\w+)*", re.sub(r"\b\w+-\s+\w+", "", text.lower()))}
     if re.search(r"\w[-‐\xad]\s*\n", text):  # The dictionary is large, so it is loaded only when needed.
         words.update(*import_module("zxcvbn.frequency_lists").FREQUENCY_LISTS.values())
+    if not MIN_WRAPPED_LINE <= margin <= _MAX_MARGIN or overlong > len(widths):
+        return _join_broken_lines(lines, words, body)
     if widths:
         body.losses += [(Loss.detached_bullets, nearby) for _, nearby in _STACKED_BULLETS.findall(text)]
         lines = _remove_page_furniture(_STACKED_BULLETS.sub(r"\1", text), body)
@@ -98,6 +95,23 @@ def reflow(text: str, body: Body, default_margin: int = 0) -> list[str]:
             result.append(line)
         above, is_after_gap = line, False
     _insert_footnotes(result, notes_after, body)
+    return result
+
+
+def _join_broken_lines(lines: Sequence[str], words: set[str], body: Body) -> list[str]:
+    """Rejoin the sentences that continue on the next line, in a text that is otherwise not wrapped.
+
+    Japanese has no lower case to distinguish a broken line from a title, so it is joined only after a comma.
+    """
+    notes = _find_symbol_notes(lines)
+    result: list[str] = []
+    for index, (above, line) in enumerate(pairwise(["", *lines])):
+        if index in notes:
+            result.append(_report_note(line, body))
+        elif _is_broken(above, line) and (above.endswith(("、", "，")) or not _JAPANESE.search(above)):
+            result[-1] = _join(result[-1], line.lstrip(), words, body)
+        else:
+            result.append(line.lstrip("\f"))
     return result
 
 
