@@ -10,7 +10,7 @@ from wtforms.validators import DataRequired, Length, Optional
 from wtforms.widgets import CheckboxInput, ListWidget
 
 from portal.campaigns.letter_options import CONTACT_FIELDS, LetterOptions, SignatoryStyle
-from portal.campaigns.recipients import remove_recipients
+from portal.campaigns.recipients import parse_recipients, remove_recipients
 from portal.web.forms import Form
 
 ORDER_LABELS: dict[str, Any] = {
@@ -114,7 +114,6 @@ class CampaignForm(LetterOptionsForm):
             return {code: text for code, text in texts.items() if text}
 
         lines = [line.strip() for line in (self.address.data or "").splitlines() if line.strip()]
-        lists = {key: self[key].data.splitlines() for key in ("recipients", "cc") if self[key].raw_data}
         has_checkbox = self.has_options.raw_data or self.collects_works.raw_data
         addressee = {
             "names": by_language("addressee")
@@ -123,7 +122,8 @@ class CampaignForm(LetterOptionsForm):
             "person": by_language("person") or None,
             "address": {"en": lines},
             "email": (self.email.data or "").strip() or None,
-            **lists,
+            **(parse_recipients(self.recipients.data or "") if self.recipients.raw_data else {}),
+            **({"cc": (self.cc.data or "").splitlines()} if self.cc.raw_data else {}),
         }
         return {
             **({"collects_works": bool(self.collects_works.data)} if has_checkbox else {}),

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from itertools import groupby
 from typing import Any, Final
 
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import msg
+from portal.core.recipient_lines import get_recipient_lines, list_recipient_blocks
 from portal.members.registry.printing import check_address, check_printable, count_printed_lines
 
 KEYS: Final = ("recipients", "cc")
@@ -14,12 +16,24 @@ _DETAILS: Final = ("office", "person", "email")
 MAX_ENTRIES: Final = 20
 MAX_LENGTH: Final = 200
 MAX_BLOCK_LINES: Final = 20
-"""Printed lines available to further recipients. The address block must fit on the first page."""
+"""Printed lines available to further recipients, measured without their own line breaks."""
 
 
 def get_recipient_lists(addressee: Mapping[str, Any]) -> dict[str, list[str]]:
     """Return the addressee's ``recipients`` and ``cc``, omitting a list that is empty."""
     return {key: list(addressee[key]) for key in KEYS if addressee.get(key)}
+
+
+def parse_recipients(text: str) -> dict[str, Any]:
+    """Return the ``recipients`` and ``recipient_lines`` of a text with a blank line between recipients."""
+    lines = [" ".join(line.split()) for line in text.splitlines()]
+    blocks = [list(block) for has_text, block in groupby(lines, bool) if has_text]
+    return {"recipients": [", ".join(block) for block in blocks], "recipient_lines": blocks}
+
+
+def format_recipients(addressee: Mapping[str, Any]) -> str:
+    """Return the further recipients as the text that `parse_recipients` reads."""
+    return "\n\n".join("\n".join(block) for block in list_recipient_blocks(addressee))
 
 
 def list_address_lines(addressee: Mapping[str, Any]) -> list[str]:
@@ -34,12 +48,14 @@ def normalize_addressee(addressee: Mapping[str, Any], previous: Mapping[str, Any
     """Return the addressee as it is stored, without blank entries or empty lists.
 
     A list that *addressee* does not mention is taken from *previous*, so older clients do not erase it.
+    Line breaks are retained only for the recipients that they still match.
     """
     lists = {
         key: [" ".join(line.split()) for line in addressee.get(key, previous.get(key)) or () if line.strip()]
         for key in KEYS
     }
-    return {key: value for key, value in addressee.items() if key not in KEYS} | get_recipient_lists(lists)
+    details = {key: value for key, value in addressee.items() if key not in {*KEYS, "recipient_lines"}}
+    return details | get_recipient_lists(lists) | get_recipient_lines({**previous, **addressee, **lists})
 
 
 def remove_recipients(addressee: Mapping[str, Any]) -> dict[str, Any]:

@@ -19,6 +19,7 @@ from portal.campaigns.forms import (
     StageForm,
 )
 from portal.campaigns.models import STAGE_TRANSITIONS, ParticipationState, Stage
+from portal.campaigns.recipients import format_recipients
 from portal.campaigns.service import STAGE_LABELS
 from portal.campaigns.sharing import is_hidden, is_withheld
 from portal.core.errors import NotFound, ValidationError
@@ -234,7 +235,7 @@ def _to_form_data(campaign: service.CampaignView) -> dict[str, Any]:
     addressee = campaign.addressee
     values: dict[str, Any] = {"order_rule": campaign.order_rule, "email": addressee.get("email")}
     values |= {"collects_works": campaign.collects_works, "statement": campaign.is_statement}
-    values |= {key: "\n".join(lines) for key, lines in service.get_recipient_lists(addressee).items()}
+    values |= {"recipients": format_recipients(addressee), "cc": "\n".join(addressee.get("cc") or ())}
     values["address"] = "\n".join(next(iter((addressee.get("address") or {}).values()), []))
     texts = {"title": campaign.title, "summary": campaign.summary, "addressee": addressee["names"]}
     texts |= {"office": addressee.get("office") or {}, "person": addressee.get("person") or {}}

@@ -11,6 +11,8 @@ Version 9 replaces the verification page with one line, and marks only a recipie
 Version 10 links the verification address, gives the subject and date after a finished PDF, and marks a
 confidential edition's first page and names. It adds no list of link addresses and no lone 以上.
 A case that is first sent in it prints staff's exhibits whoever signs.
+Version 11 prints several recipients alike, each with its own lines, and marks confidential names in the
+schedule.
 """
 
 from __future__ import annotations
@@ -18,7 +20,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-CURRENT: Final = 10
+CURRENT: Final = 11
 """The layout of new rounds. A round freezes it, so that its letter is issued as its signers saw it."""
 UNRECORDED: Final = 5
 """The layout of a round that was opened before rounds recorded theirs."""

@@ -6,11 +6,13 @@ import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import pairwise
 from typing import Any, Final
 
+from portal.campaigns.recipients import parse_recipients
 from portal.core.errors import ValidationError
 from portal.core.i18n.salutations import PERSON_HONORIFIC, add_honorific
-from portal.drafting.imports.conventions import CONTACT, JOB_TITLE, ORGANIZATION
+from portal.drafting.imports.conventions import ADDRESSED, CONTACT, JOB_TITLE, ORGANIZATION
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.reader import ImportedLetter, import_text
 from portal.sending.signers import is_japanese
@@ -32,14 +34,17 @@ def build_addressee(
     person: str = "",
     office: str = "",
 ) -> dict[str, Any]:
-    """Return an addressee. Without a *name*, it is that of a statement."""
+    """Return an addressee. Without a *name*, it is that of a statement.
+
+    Each of the *recipients* may have line breaks.
+    """
     names = {"ja" if is_japanese(name) else "en": name} if name else {}
     return {
         "names": names,
         "person": {"en": person} if person else None,
         "office": {"en": office} if office else None,
         "address": {"en": list(address)},
-        "recipients": list(recipients),
+        **parse_recipients("\n\n".join(recipients)),
         "cc": list(cc),
     }
 
@@ -53,19 +58,36 @@ def detect_addressee(imported: ImportedLetter, given: Mapping[str, Any] | None =
         return {"cc": list(imported.copies), **given}
     lines = imported.recipient_lines
     # A Japanese address ends with the name and its honorific.
-    for number, line in enumerate(lines):
-        if add_honorific(line, "ja", PERSON_HONORIFIC) == line:
-            return _build_japanese_addressee(lines[:number], line, lines[number + 1 :], imported.copies)
-    # Several blocks of several lines are several addresses. Otherwise each line may be a paragraph.
-    blocks = [block.text.split("\n") for block in imported.assignments if block.part is Part.recipient]
-    other_blocks = blocks[1:] if all(len(block) > 1 for block in blocks) else []
+    ends = [n for n, line in enumerate(lines, 1) if add_honorific(line, "ja", PERSON_HONORIFIC) == line]
+    if ends:
+        *above, last = lines[: ends[0]]
+        others = ["\n".join(lines[start:end]) for start, end in pairwise(ends)]
+        return _build_japanese_addressee(above, last, [*others, *lines[ends[-1] :]], imported.copies)
+    other_blocks = _split_addresses(imported)[1:]
     # Pages and emails show only the name, so it should be the organization's. With several recipients,
     # the first line is the name, so that they are all printed alike.
     start = 0 if other_blocks else _find_organization(lines)
     name, *address = lines[start : len(lines) - sum(map(len, other_blocks))] or [""]
     return build_addressee(
-        name, address, [", ".join(block) for block in other_blocks], imported.copies, *lines[:start]
+        name, address, ["\n".join(block) for block in other_blocks], imported.copies, *lines[:start]
     )
+
+
+def _split_addresses(imported: ImportedLetter) -> Sequence[Sequence[str]]:
+    """Return the lines of each address, or nothing unless every address has several lines.
+
+    An address is a paragraph. In a table, or where each line is a paragraph, the next address starts where
+    the first one's title, such as "The Honorable", is repeated.
+    """
+    lines = imported.recipient_lines
+    titles = [match[0] if (match := ADDRESSED.match(line)) else "" for line in lines]
+    starts = [n for n, title in enumerate(titles) if title and title == titles[0]]
+    by_title = [lines[start:end] for start, end in pairwise([*starts, len(lines)])]
+    by_paragraph = [
+        tuple(block.text.split("\n")) for block in imported.assignments if block.part is Part.recipient
+    ]
+    candidates = [blocks for blocks in (by_paragraph, by_title) if all(len(block) > 1 for block in blocks)]
+    return max(candidates, key=len, default=[])
 
 
 def suggest_addressee(imported: ImportedLetter) -> dict[str, Any]:

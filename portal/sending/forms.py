@@ -23,6 +23,7 @@ from wtforms.widgets import CheckboxInput
 
 from portal.campaigns.forms import ORDER_LABELS, LetterOptionsForm
 from portal.campaigns.letter_options import CONTACT_FIELDS
+from portal.campaigns.recipients import format_recipients, parse_recipients
 from portal.core.i18n.messages import get_localized_text
 from portal.core.permissions import Permission
 from portal.drafting.forms.letters import NewLetterForm
@@ -87,7 +88,7 @@ class LetterForm(NewLetterForm):
             "addressee": name,
             **{key: detected[key]["en"] if is_same and detected[key] else "" for key in ("person", "office")},
             "address": "\n".join(detected["address"]["en"] if is_same else ()),
-            "recipients": "\n".join(detected["recipients"] if is_same else ()),
+            "recipients": format_recipients(detected) if is_same else "",
             "cc": "\n".join(detected["cc"]),
         }
 
@@ -106,7 +107,8 @@ class LetterForm(NewLetterForm):
         name, person, office = (
             " ".join((field.data or "").split()) for field in (self.addressee, self.person, self.office)
         )
-        addressee = build_addressee(name, split("address"), split("recipients"), split("cc"), person, office)
+        addressee = build_addressee(name, split("address"), (), split("cc"), person, office)
+        addressee |= parse_recipients(self.recipients.data or "")
         return {"addressee": addressee, "collects_works": bool(self.collects_works.data)}
 
 

@@ -100,7 +100,7 @@ def test_sending_freezes_letter_options(site, office):  # noqa: F811
     view = db.read(signoffs.get_round, staff, round_id=round_id)
     assert view.frame["presentation"] == {"numbered": True, "signatories": "signers"}
     assert (view.frame["contact"], view.frame["order"]) == ({"name": "Ann Lee"}, "category")
-    assert view.frame["layout"] == 10
+    assert view.frame["layout"] == 11
     preview = " ".join(extract_pdf_pages(site.client(staff).get(f"/rounds/{round_id}/preview.pdf").data))
     assert all(text in preview for text in ("Ann Lee", "will be listed here"))
     assert NUMBER in site.get(staff, f"/revisions/{view.revision_id}")

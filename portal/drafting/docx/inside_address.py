@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from portal.core.i18n.messages import get_localized_text
 from portal.core.i18n.salutations import build_addressee_block
+from portal.core.recipient_lines import join_address_blocks, list_recipient_blocks
 from portal.drafting.docx.char_stream import ChangeState, FloatingContent, TrackedChar
 from portal.drafting.imports.losses import Loss
 
@@ -24,8 +25,9 @@ def format_inside_address(addressee: Mapping[str, Any], language: str) -> str:
     )
     names = build_addressee_block(name, office, person, language)
     lines = [*address, *names] if language == "ja" else [*reversed(names), *address]
-    lines += [*(addressee.get("recipients") or ()), *(f"cc: {line}" for line in addressee.get("cc") or ())]
-    return "\n".join(" ".join(line.split()) for line in lines if line)
+    lines = join_address_blocks([[line for line in lines if line], *list_recipient_blocks(addressee)])
+    lines += [f"cc: {line}" for line in addressee.get("cc") or ()]
+    return "\n".join(" ".join(line.split()) for line in lines)
 
 
 def get_address_bookmark(text: str) -> str:

@@ -13,6 +13,7 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
+from portal.core.recipient_lines import list_recipient_blocks
 from portal.drafting import service, working_copy
 from portal.drafting.finished_pdf import attach_pdf, store_pdf
 from portal.drafting.images import store_images
@@ -251,7 +252,7 @@ def list_remaining_doubts(
         *document.subject.values(),
         *(line for key in ("names", "person", "office") for line in (addressee.get(key) or {}).values()),
         *(line for lines in (addressee.get("address") or {}).values() for line in lines),
-        *(addressee.get("recipients") or ()),
+        *(line for block in list_recipient_blocks(addressee) for line in block),
     }
     return [
         Assignment(text, Part(part), is_doubtful=True)

@@ -9,6 +9,7 @@ A frame is JSON, with texts keyed by language:
 - ``layout``: the letter's layout version (`portal.core.layouts`).
 - ``association``: names, address lines, contact, and any ``banner``, ``logo``, ``logo_only`` and ``stamp``.
 - ``addressee``: names, office, person and address lines, and any further ``recipients`` and ``cc``.
+  ``recipient_lines`` is present only if a further recipient has several lines.
 - ``schedule``: False if the campaign collects no works lists, otherwise absent (see `has_schedule`).
 - ``assurance``: ``standard``, or absent at Strict (see `get_assurance`).
 - ``delivery`` (empty unless the letter comes from the template).
@@ -48,6 +49,7 @@ from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.recipient_lines import get_recipient_lines
 from portal.core.statements import is_statement
 from portal.drafting.composition.composer import format_address_with_agent
 from portal.drafting.service import LetterView
@@ -197,6 +199,7 @@ def _describe_addressee(addressee: Mapping[str, Any], brief: Mapping[str, Any]) 
             addressee.get("address") or {}, (brief.get("addressee") or {}).get("agent")
         ),
         **campaigns.get_recipient_lists(addressee),
+        **get_recipient_lines(addressee),
     }
 
 
@@ -204,7 +207,11 @@ def list_changed_parts(before: Mapping[str, Any], after: Mapping[str, Any]) -> l
     """Return the keys of `CHANGE_MESSAGES` in which two frames differ."""
     old, new = (
         {
-            "addressee": (list_address_lines(frame["addressee"]), frame["addressee"].get("cc") or []),
+            "addressee": (
+                list_address_lines(frame["addressee"]),
+                get_recipient_lines(frame["addressee"]),
+                frame["addressee"].get("cc") or [],
+            ),
             "exhibits": frame.get("exhibits"),
         }
         for frame in (before, after)

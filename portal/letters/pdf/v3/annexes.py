@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from itertools import compress, filterfalse, groupby
 from typing import Any
 
@@ -92,11 +92,14 @@ def _build_table_style(letter: LayoutContext, tagged: str) -> PdfTableStyle:
     )
 
 
-def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> TableBlock:
+def build_works_table(
+    letter: LayoutContext, works: Sequence[ScheduleRow], confidential: Container[tuple[str, ...]] = ()
+) -> TableBlock:
     """Build the table of works, with a heading wherever the owners change.
 
     If any work has creators, they take the column of the other titles, which move below the title.
     From layout 8, URLs go there too, because they need the widest column.
+    An asterisk follows each owner whose (English, Japanese) names are in *confidential*.
     """
     languages = letter.languages
     has_urls = letter.record["layout"] >= 8 and any(
@@ -131,22 +134,10 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
     variant_members = _find_members_with_glyph_variants(letter)
     for (english, japanese), owner_works in groupby(works, key=lambda work: (work.owners_en, work.owners_ja)):
         group = list(owner_works)
-        owner_languages = {
-            variant_members[name]["language"] if name in variant_members else "" for name in english
-        }
-        owner_language = owner_languages.pop() if len(owner_languages) == 1 else ""
-        names = (
-            [get_localized_name(variant_members[name]["names"], owner_language) for name in english]
-            if owner_language
-            else japanese
-        )
-        rows.append(
-            GroupHeading(
-                _format_owners(letter, english, names),
-                _format_works_count(letter, len(group)),
-                owner_language,
-            )
-        )
+        names, owner_language = _get_local_names(variant_members, english, japanese)
+        marked = {n for n, owner in enumerate(zip(english, japanese, strict=False)) if owner in confidential}
+        owners = _format_owners(letter, _mark_names(english, marked), _mark_names(names, marked))
+        rows.append(GroupHeading(owners, _format_works_count(letter, len(group)), owner_language))
         rows += [
             _build_work_row(
                 work,
@@ -189,6 +180,21 @@ def _find_members_with_glyph_variants(letter: LayoutContext) -> dict[str, Mappin
         for signatory in named
         if signatory.get("language") in {"zh", "ko"}
     }
+
+
+def _get_local_names(
+    variant_members: Mapping[str, Mapping[str, Any]], english: Sequence[str], japanese: Sequence[str]
+) -> tuple[Sequence[str], str]:
+    """Return the owners' names and language if all use the same glyph variants, or else *japanese* and ""."""
+    languages = {variant_members[name]["language"] if name in variant_members else "" for name in english}
+    language = languages.pop() if len(languages) == 1 else ""
+    if not language:
+        return japanese, ""
+    return [get_localized_name(variant_members[name]["names"], language) for name in english], language
+
+
+def _mark_names(names: Sequence[str], marked: Container[int]) -> list[str]:
+    return [f"{name}*" if name and index in marked else name for index, name in enumerate(names)]
 
 
 def _format_owners(letter: LayoutContext, english: Sequence[str], japanese: Sequence[str]) -> str:

@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from portal.core.i18n.salutations import add_honorific, build_addressee_block
+from portal.core.recipient_lines import join_address_blocks, list_recipient_blocks
 from portal.letters.pdf import page_template as template
 from portal.letters.pdf.labels import format_reiwa_date, get_part_title, label
 from portal.letters.pdf.page_template import (
@@ -93,6 +94,7 @@ def list_addressee_lines(letter: LayoutContext, language: str) -> list[tuple[str
     """Return (line, is_bold) pairs. Japanese runs from the address to the person, other languages in reverse.
 
     Further recipients follow exactly as entered, after a blank line if the addressee has several lines.
+    From layout 11, each has its own lines. None is bold, because any of the lines may be the name.
     """
     addressee = letter.record["addressee"]
     name, office, person = (
@@ -114,6 +116,9 @@ def list_addressee_lines(letter: LayoutContext, language: str) -> list[tuple[str
         lines = [*address[:note_start], *((line, not i) for i, line in enumerate(names)), *note]
     else:
         lines = [line for line in ((person, False), (office, False), (name, True), *address) if line[0]]
+    if letter.layout >= 11 and (others := list_recipient_blocks(addressee)):
+        first = [line for line, _ in lines]
+        return [(line, False) for line in join_address_blocks([first, *others])]
     if recipients := addressee.get("recipients"):
         lines += [("", False)] * (len(lines) > 1) + [(line, True) for line in recipients]
     return lines

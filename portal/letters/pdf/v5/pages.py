@@ -52,10 +52,15 @@ class RunningHeads(PageDecorator):
             self._pages.append((boundaries[0] if is_first else language, is_first))
             language = boundaries[-1] if boundaries else language
 
-    def _describe_edition(self, language: str) -> str:
-        """Return the edition's name, with the meaning of the asterisk if any signatory has one."""
-        letter = self._letter
-        name = letter.get_edition_name([language])
+    def _describe_edition(self, text_language: str) -> str:
+        """Return the edition's name, with the meaning of the asterisk if any signatory has one.
+
+        An annex has no *text_language*, and explains the asterisk only from layout 11.
+        """
+        letter, language = self._letter, text_language or self._letter.main_language
+        name = letter.get_edition_name([language]) if text_language else letter.edition
+        if not text_language and letter.layout < 11:
+            return name
         if any(is_marked_confidential(letter, signatory) for signatory in list_all_named(letter.record)):
             return format_label("bracketed", language, text=name, note=format_label("confidential", language))
         return name
@@ -75,7 +80,7 @@ class RunningHeads(PageDecorator):
         style, is_labelled = get_sans_family(language), letter.shows_labels(language)
         if letter.watermarks:
             self._stamp(sheet)
-        edition = self._describe_edition(language) if text_language else letter.edition
+        edition = self._describe_edition(text_language)
         self._draw_edition_heading(sheet, edition if is_first else "", language)
 
         def write(y: float, left: str, right: str) -> None:

@@ -12,8 +12,10 @@ from portal.letters.pdf.page_template import LayoutContext, build_paragraph, bui
 from portal.letters.pdf.v3.annexes import build_totals_table, build_works_table
 from portal.letters.pdf.v5.annex_headings import build_annex_heading, get_annex_letters, has_exhibits_annex
 from portal.letters.pdf.v5.conventions import format_date
+from portal.letters.pdf.v5.signatory_rows import is_marked_confidential
+from portal.letters.record.redaction import get_localized_name
 from portal.letters.record.schedule import ScheduleRow
-from portal.letters.record.supporters import count_supporters
+from portal.letters.record.supporters import count_supporters, list_all_named
 from portal.lib.pdf.page_balance import OptionalPageBreak
 from portal.lib.pdf.pagination import FlowBlock, PageBreak
 
@@ -85,7 +87,12 @@ def layout_schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
         yield build_small_text(text, language, size=9, after=gap, keep=True)
     if has_totals:
         yield build_totals_table(letter, works)
-    yield build_works_table(letter, [work for group in groups for work in group])
+    confidential = {
+        tuple(get_localized_name(signatory["names"], language) for language in ("en", "ja"))
+        for signatory in list_all_named(letter.record)
+        if letter.layout >= 11 and is_marked_confidential(letter, signatory)
+    }
+    yield build_works_table(letter, [work for group in groups for work in group], confidential)
 
 
 def _group_by_owners(works: Sequence[ScheduleRow]) -> list[list[ScheduleRow]]:
