@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from flask import request
 from flask_babel import lazy_gettext as _l
 from wtforms import BooleanField, HiddenField, SelectField, SelectMultipleField, StringField, TextAreaField
 from wtforms.validators import DataRequired, Length, Optional
@@ -27,6 +28,13 @@ SIGNATORY_STYLE_LABELS: dict[str, Any] = {
     SignatoryStyle.signers.value: _l("With signers’ names, job titles and signing dates"),
     SignatoryStyle.logos.value: _l("With company logos"),
 }
+
+
+def read_recipients(field: TextAreaField) -> dict[str, Any]:
+    """Parse the further recipients. A client that omits ``has_recipient_lines`` sends one on each line."""
+    text = field.data or ""
+    is_one_per_line = field.raw_data == [text] and "has_recipient_lines" not in request.form
+    return parse_recipients("\n\n".join(text.splitlines()) if is_one_per_line else text)
 
 
 class LetterOptionsForm(Form):
@@ -122,7 +130,7 @@ class CampaignForm(LetterOptionsForm):
             "person": by_language("person") or None,
             "address": {"en": lines},
             "email": (self.email.data or "").strip() or None,
-            **(parse_recipients(self.recipients.data or "") if self.recipients.raw_data else {}),
+            **(read_recipients(self.recipients) if self.recipients.raw_data else {}),
             **({"cc": (self.cc.data or "").splitlines()} if self.cc.raw_data else {}),
         }
         return {

@@ -21,9 +21,9 @@ from wtforms import (
 from wtforms.validators import Length, StopValidation
 from wtforms.widgets import CheckboxInput
 
-from portal.campaigns.forms import ORDER_LABELS, LetterOptionsForm
+from portal.campaigns.forms import ORDER_LABELS, LetterOptionsForm, read_recipients
 from portal.campaigns.letter_options import CONTACT_FIELDS
-from portal.campaigns.recipients import format_recipients, parse_recipients
+from portal.campaigns.recipients import format_recipients
 from portal.core.i18n.messages import get_localized_text
 from portal.core.permissions import Permission
 from portal.drafting.forms.letters import NewLetterForm
@@ -108,7 +108,7 @@ class LetterForm(NewLetterForm):
             " ".join((field.data or "").split()) for field in (self.addressee, self.person, self.office)
         )
         addressee = build_addressee(name, split("address"), (), split("cc"), person, office)
-        addressee |= parse_recipients(self.recipients.data or "")
+        addressee |= read_recipients(self.recipients)
         return {"addressee": addressee, "collects_works": bool(self.collects_works.data)}
 
 
