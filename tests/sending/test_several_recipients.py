@@ -31,6 +31,11 @@ def test_import_keeps_the_lines_of_each_recipient(head, lines):
     assert (addressee["recipients"], addressee["recipient_lines"]) == ([", ".join(lines)], [lines])
 
 
+def test_addresses_that_share_a_line_are_not_doubted():
+    head = "Hon Ann Reed\n\nThe Senate\n\n7 Lock Street\n\nHon Tom Weir\n\nThe Senate\n\n2 Weir Road"
+    assert not [block for block in import_text(f"{head}\n\n{TEXT}").assignments if block.is_doubtful]
+
+
 def test_update_without_lines_keeps_those_that_still_match():
     stored = normalize_addressee(parse_recipients(" A \r\n1  Quay\r\n \r\nB\r\n2 Quay"), {})
     assert normalize_addressee({}, stored) == stored

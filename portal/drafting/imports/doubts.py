@@ -58,7 +58,7 @@ def find_doubts(blocks: Sequence[tuple[Part, Sequence[Passage]]]) -> set[int]:
     for number, (part, block) in enumerate(blocks):
         first = block[0]
         if part is Part.recipient:  # Two addresses that were read across, or a date.
-            is_doubtful = addresses.count(first.text) > 1 or any(
+            is_doubtful = (first.text, first.text) in pairwise(addresses) or any(
                 passage.has(conventions.SIDE_BY_SIDE)
                 or passage.has(_DAY_AND_YEAR)
                 or len(surnames.intersection(passage.line.split())) > 1
