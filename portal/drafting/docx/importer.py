@@ -10,12 +10,12 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
+from portal.drafting import models
 from portal.drafting.discussion import comments as discussion_comments
 from portal.drafting.discussion import proposals
 from portal.drafting.docx.accepted_text import ImportedChange
 from portal.drafting.docx.reader import MAX_COMMENT, DocxImportResult, ImportedComment
 from portal.drafting.docx.tracked_changes import UNKNOWN_AUTHOR
-from portal.drafting.models import Comment, Proposal
 from portal.drafting.text.document import find_unprintable
 from portal.drafting.visibility import Audience
 
@@ -86,6 +86,6 @@ def import_word_edits(
             source=" · ".join(filter(None, (file_name, item.by.author))),
         )
         created.append(comment)
-    for model in (Proposal, Comment) if sender_id else ():
+    for model in (models.Proposal, models.Comment) if sender_id else ():
         rows = sa.update(model).where(model.id.in_([view.id for view in created]))
         session.execute(rows.values(member_id=sender_id, written_by=None, written_by_name=""))
