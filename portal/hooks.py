@@ -367,7 +367,8 @@ def install_withheld_search() -> None:
 
 def _build_receipt_context(house: Installation, receipt: Mapping[str, Any]) -> dict[str, Any]:
     titles = db.fetch(list_receipt_titles, receipt.get("submission_id"))
-    return {**build_checkpoint_context(house.log_key, receipt), "titles": titles}
+    works_list = {"titles": titles, "count": receipt["works"]} if titles else None
+    return {**build_checkpoint_context(house.log_key, receipt), "works_list": works_list}
 
 
 def create_mailer(house: Installation) -> mailer.Mailer:
