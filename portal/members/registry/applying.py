@@ -100,7 +100,12 @@ def store_review(
 
 
 def _validate_decisions(review: ImportReview) -> None:
-    if any(company.awaits_answer for company in review.companies):
+    # One choice can raise another question. Staff must see it, even if they need not answer it.
+    choices = review.decisions.choices
+    if any(
+        company.awaits_answer or not all(one.was_asked(choices, company.line) for one in company.answers)
+        for company in review.companies
+    ):
         message = msg("Nothing has been imported yet. Answer the questions below, then confirm again.")
         raise ValidationError([FieldError("", message)])
     stored = review.list_companies("new") + review.list_companies("changed")

@@ -28,5 +28,9 @@ class Question:
 
     def read_answer(self, choices: Mapping[str, str], line: int) -> bool | None:
         """Return staff's answer, or None. It covers only the lines that the page listed with the question."""
-        was_listed = f" {line} " in f" {choices.get(f'{self.key}-lines', '')} "
-        return {"yes": True, "no": False}.get(choices.get(self.key, "")) if was_listed else None
+        answer = {"yes": True, "no": False}.get(choices.get(self.key, ""))
+        return answer if self.was_asked(choices, line) else None
+
+    def was_asked(self, choices: Mapping[str, str], line: int) -> bool:
+        """Return True if the submitted page listed the line with this question."""
+        return f" {line} " in f" {choices.get(f'{self.key}-lines', '')} "

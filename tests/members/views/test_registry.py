@@ -209,6 +209,19 @@ def test_import_asks_before_a_change_and_the_right_sheet_undoes_it(staff, sheet,
 
 
 @pytest.mark.variation
+def test_import_shows_an_optional_question_that_a_choice_in_a_row_raised(staff):
+    submit_preview(staff, preview_lines(staff, OTTER))
+    page = preview_lines(staff, OTTER.replace("ida@otter", "bo@billing"))
+    submit_preview(staff, page, **answer_all(page, "yes"))
+    page = preview_lines(staff, OTTER.replace("Otter Ltd", "Rowan Press"))
+    assert "Bring them back?" not in page
+    page = submit_preview(staff, page, **{"company-2": "update"})
+    assert "Bring them back?" in page
+    submit_preview(staff, page, **answer_all(page, "yes"))
+    assert list_contacts() == [({"en": "Rowan Press"}, "Ida Voss", "ida@otter.example")]
+
+
+@pytest.mark.variation
 def test_import_form_without_questions_still_replaces_the_signer(staff):
     submit_preview(staff, preview_lines(staff, OTTER))
     submit_preview(staff, preview_lines(staff, OTTER.replace("ida@", "bo@")), has_questions=[])
