@@ -10,11 +10,21 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from portal.core.i18n.salutations import PERSON_HONORIFIC, add_honorific
+
 
 def list_recipient_blocks(addressee: Mapping[str, Any]) -> list[list[str]]:
     """Return the lines of each further recipient."""
     blocks = {", ".join(lines): lines for lines in addressee.get("recipient_lines") or ()}
     return [list(blocks.get(entry, [entry])) for entry in addressee.get("recipients") or ()]
+
+
+def list_recipient_names(addressee: Mapping[str, Any]) -> list[str]:
+    """Return each further recipient's first line, or the last if it ends with a Japanese honorific."""
+    return [
+        lines[-1] if add_honorific(lines[-1], "ja", PERSON_HONORIFIC) == lines[-1] else lines[0]
+        for lines in list_recipient_blocks(addressee)
+    ]
 
 
 def get_recipient_lines(addressee: Mapping[str, Any]) -> dict[str, list[list[str]]]:

@@ -9,6 +9,7 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.core.permissions import Role
+from portal.core.recipient_lines import list_recipient_names
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
@@ -179,7 +180,7 @@ def list_addressees(round_: RoundView) -> list[dict[str, str] | str]:
 
 def list_recipients(addressee: Mapping[str, Any]) -> list[dict[str, str] | str]:
     """Return the addressee's names by language, followed by each further recipient."""
-    return [dict(addressee["names"]), *(addressee.get("recipients") or ())]
+    return [dict(addressee["names"]), *list_recipient_names(addressee)]
 
 
 def build_round_context(round_: RoundView) -> dict[str, Any]:

@@ -8,7 +8,7 @@ from portal.campaigns.recipients import normalize_addressee, parse_recipients
 from portal.drafting import service as drafting
 from portal.drafting.imports.reader import import_text
 from portal.sending.addressees import detect_addressee
-from tests.sending.link_visitor import Visitor
+from tests.sending.link_visitor import Visitor, read_mail
 from tests.sending.review_page import open_review, site  # noqa: F401  # a fixture
 from tests.sending.secretary import Secretary
 
@@ -53,6 +53,7 @@ def test_lines_survive_an_edit_and_are_shown_to_staff_and_signers(app, office, s
     office.send()
     signer = Visitor(app)
     assert HEAD.replace("\n", "<br>") in signer.client.get(signer.link).text
+    assert [line in read_mail(signer.address)[0] for line in LINES] == [True, False]
 
 
 @pytest.mark.parametrize(("marker", "expected"), [({}, ["A", "B"]), ({"has_recipient_lines": "1"}, ["A, B"])])

@@ -10,6 +10,7 @@ from portal import db
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
+from portal.core.recipient_lines import join_address_blocks, list_recipient_blocks
 from portal.correspondence import forms, labels, letter_email, service
 from portal.correspondence.models import DeliveryChannel, DeliveryState
 from portal.correspondence.note_edits import carry_note_edits
@@ -159,7 +160,8 @@ def _format_addressee(issue: IssueView) -> str:
         return ""
     addressee, language = issue.editions[0].projection["addressee"], current_language()
     lines = get_localized_text(addressee.get("address"), language) or ()
-    return "\n".join([get_localized_text(addressee["names"], language), *lines])
+    first = [get_localized_text(addressee["names"], language), *lines]
+    return "\n".join(join_address_blocks([first, *list_recipient_blocks(addressee)]))
 
 
 def _save_delivery(issue: IssueView, form: forms.DeliveryForm) -> ResponseReturnValue:

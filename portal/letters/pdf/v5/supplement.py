@@ -8,8 +8,7 @@ from datetime import date
 from itertools import product
 from typing import Any, Final
 
-from portal.core.i18n.salutations import PERSON_HONORIFIC, add_honorific
-from portal.core.recipient_lines import list_recipient_blocks
+from portal.core.recipient_lines import list_recipient_names
 from portal.drafting.text.document import Block, BlockKind, Section
 from portal.letters.pdf.labels import format_count, label
 from portal.letters.pdf.page_template import LayoutContext
@@ -97,16 +96,11 @@ def _iter_forms(record: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
     yield record
     record = {**record, "addressee": {**record["addressee"], "address": {}}}
     if record["layout"] >= 11:
-        record["addressee"]["recipients"] = [*map(_get_name_line, list_recipient_blocks(record["addressee"]))]
+        record["addressee"]["recipients"] = list_recipient_names(record["addressee"])
     yield record
     for style in ("names", "compact"):
         presentation = {**record.get("presentation", {}), "signatories": style}
         yield {**record, "categories": None, "presentation": presentation}
-
-
-def _get_name_line(lines: list[str]) -> str:
-    """Return the first line of an address, or the last if it ends with a Japanese honorific."""
-    return lines[-1] if add_honorific(lines[-1], "ja", PERSON_HONORIFIC) == lines[-1] else lines[0]
 
 
 def _layout_signed_text(letter: LayoutContext, *, has_works: bool) -> Iterator[FlowBlock]:
