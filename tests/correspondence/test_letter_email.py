@@ -201,6 +201,7 @@ def test_recipient_and_copy_get_the_recipient_edition_once_and_bounce_is_reporte
     assert office.states() == ["dispatched", "dispatched"]
     assert "forwards to: clerk@group.example" in office.read(office.status)
     assert any(row.context.get("is_partial") for row in list_message_rows())
+    already_sent = len(office.relay.recipients)
 
     report = make_report(office.received()[0]["Message-ID"], TO)
     for _ in range(2):
@@ -210,9 +211,9 @@ def test_recipient_and_copy_get_the_recipient_edition_once_and_bounce_is_reporte
     assert office.correspondence().needs_sending
     for path in (office.status, f"/campaigns/{office.letter.campaign_id}/correspondence"):
         assert re.search(f"Not delivered to {TO}.*Reason: .*no such user", office.read(path))
-    notices = office.relay.recipients[2:]
+    notices = office.relay.recipients[already_sent:]
     assert len(notices) == len(set(notices)) > 0
-    assert "no such user" in office.received(notices[0])[0].get_body(("plain",)).get_content()
+    assert "no such user" in office.received(notices[0])[-1].get_body(("plain",)).get_content()
 
     retry = office.open_form()
     assert (retry["to"], retry["note"].split()) == (TO, form["note"].split())

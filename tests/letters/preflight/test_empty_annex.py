@@ -1,5 +1,6 @@
 """An annex without works is acknowledged on every page that issues a letter."""
 
+import lxml.html
 import pytest
 
 from portal import db
@@ -15,7 +16,8 @@ def test_empty_annex_must_be_acknowledged(portal, by_officer):
     scenario.carry(0, 1)
     act, page = scenario.officers[0], f"/rounds/{scenario.round.id}"
     path = f"{page}/issue"
-    assert "without a list</a><br><small>Company 0, Inc.; Company 1, Inc.<" in portal.get(act, page)
+    text = " ".join(" ".join(lxml.html.fromstring(portal.get(act, page)).itertext()).split())
+    assert "without a list Company 0, Inc.; Company 1, Inc." in text
     if not by_officer:
         scenario.countersign()
         act = scenario.staff
