@@ -41,6 +41,7 @@ from portal.works.fields.work import KIND_LABELS, LISTING_LABELS, WorkKind, Work
 from portal.works.formats.spreadsheet import ReadError, ReadResult, RowProblem, read_works_file
 from portal.works.lists.invalid_rows import get_invalid_row, list_invalid_rows
 from portal.works.lists.service import (
+    LIST_SUBMITTED_JOB,
     delete_row,
     get_draft_page,
     get_draft_works,
@@ -86,7 +87,6 @@ from portal.works.submissions.review import (
     save_work_remark,
 )
 from portal.works.submissions.service import (
-    LIST_SUBMITTED_JOB,
     NOTIFY_CLAIMS_JOB,
     count_works_by_consent,
     find_works_by_name,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
+from datetime import timedelta
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -19,6 +20,7 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
+from portal.jobs import queue
 from portal.works import remarks
 from portal.works.dto import ListView, NumberedRow, RowsPage, UploadView
 from portal.works.fields.columns import WorkField
@@ -49,6 +51,9 @@ from portal.works.repository import (
 )
 from portal.works.submissions.latest import get_latest_submission
 
+LIST_SUBMITTED_JOB: Final = "signoffs.report_list_change"
+"""Job kind with which `portal.signoffs` asks a member that has already signed to confirm its new list."""
+_TIME_TO_SIGN_AGAIN: Final = timedelta(minutes=30)
 DRAFT_PAGE_SIZE: Final = 50
 DEFAULT_CONSENT: Final = WorkListing.addressee
 """The default discloses works only to the addressee, who must know what the letter is about."""
@@ -510,6 +515,10 @@ def mark_list_changed(row: WorksList, act: Actor) -> None:
         totals.store_draft_totals(session, row)
         if row.is_opened:
             return_to_draft(session, act, row)
+            # The job emails a signer who leaves the change unsigned.
+            scope = {"campaign_id": row.campaign_id, "member_id": row.member_id}
+            key = f"{LIST_SUBMITTED_JOB}:{row.id}:{row.version}"
+            queue.enqueue_job(session, LIST_SUBMITTED_JOB, key, scope, act.at + _TIME_TO_SIGN_AGAIN)
     row.changed_at = act.at
     if row.state is ListState.returned:
         row.state = transition(LIST_TRANSITIONS, row.state, ListState.draft, msg("The works list"))

@@ -31,7 +31,13 @@ from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.formats.spreadsheet import SMALL_ROWS
 from portal.works.lists import totals
-from portal.works.lists.service import count_invalid_rows, find_list, lock_works_list, return_to_draft
+from portal.works.lists.service import (
+    LIST_SUBMITTED_JOB,
+    count_invalid_rows,
+    find_list,
+    lock_works_list,
+    return_to_draft,
+)
 from portal.works.lists.signed import require_list_unlocked
 from portal.works.models import (
     LIST_TRANSITIONS,
@@ -61,8 +67,6 @@ from portal.works.submissions.title_index import store_title_index
 SUBMISSION_FORMAT: Final = "rensho/works/1"
 NOTIFY_CLAIMS_JOB: Final = "works.tell_of_claims"
 """Job kind that notifies members of works that others also list (`portal.works.claims.emails`)."""
-LIST_SUBMITTED_JOB: Final = "signoffs.report_list_change"
-"""Job kind with which `portal.signoffs` asks a member that has already signed to confirm its new list."""
 SUBMISSION_PAGE_SIZE: Final = 50
 
 

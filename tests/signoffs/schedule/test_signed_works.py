@@ -194,7 +194,7 @@ def test_everyone_is_told_which_titles_an_unsigned_rename_leaves_out(site, scena
 
     page = read(site.member(2), f"/campaigns/{scenario.campaign_id}/works")
     assert "Works left out of the letter" in page
-    assert "Review and sign" in page
+    assert "Sign again" in page
     assert "Submit list" not in page
     assert "Your list has been submitted" not in page
     read(scenario.staff, path, sees_new=change is submit)

@@ -1,13 +1,17 @@
 """A signer corrects a typed list on the signing page, and loses nothing by leaving or failing."""
 
+from datetime import UTC, datetime, timedelta
+
 import pytest
 
 from portal import db
 from portal.signoffs.views import signing_list
 from portal.works import service as works
+from portal.works.submissions.latest import get_latest_submissions, get_latest_submissions_for
 from tests.signoffs.views.browsing import open_link, sign
 from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, request_signer
+from tests.support.scenarios.mail_queue import list_message_rows
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 SIGNED = ["Bluff Oyters", "Night Ferry"]
@@ -111,3 +115,15 @@ def test_list_that_text_cannot_hold_opens_in_the_editor(thanks, change):
     page = follow(follow(editor, "Sign again").press("Approve and sign"), "Change list")
     assert "Edit list" in page.text
     assert "Change list" not in page.text
+
+
+@pytest.mark.variation
+def test_signer_who_leaves_an_edit_unsigned_is_emailed(site, thanks, monkeypatch):
+    for real in (get_latest_submissions, get_latest_submissions_for):  # Undo the scenario's stubs.
+        monkeypatch.setattr(works, real.__name__, real)
+    worker = site.app.extensions["rensho-worker"]()
+    worker.drain()
+    follow(open_editor(thanks), "Bluff Oyters").press("Save", title="Bluff Oysters")
+    for minutes, is_sent in ((0, False), (31, True)):
+        worker.drain(at=datetime.now(UTC) + timedelta(minutes=minutes))
+        assert any(row.template == "signoffs/works_replaced" for row in list_message_rows()) is is_sent
