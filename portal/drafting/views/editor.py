@@ -239,7 +239,7 @@ def _merge_and_save(act: Actor, view: LetterView, form: Any) -> dict[str, Any]:
     Autosave never merges: its editor would keep the unmerged text, and the next save would undo the merge.
     """
     may_merge = not (is_autosave_request() or view.pdf_file or "replace" in request.form)
-    merged = _merge_into_form(view, form) if may_merge else {}
+    merged = _merge_into_form(view, form, is_unasked=True) if may_merge else {}
     if any(result.touching for result in merged.values()):
         return {"merged": merged, "has_conflicts": True}
     failure = _try_save(act, view, form)
@@ -302,11 +302,15 @@ def _save_edited(act: Actor, view: LetterView, form: Any) -> None:
         _set_base_version(form, saved[code])
 
 
-def _merge_into_form(view: LetterView, form: Any) -> dict[str, merge.MergeResult]:
+def _merge_into_form(
+    view: LetterView, form: Any, *, is_unasked: bool = False
+) -> dict[str, merge.MergeResult]:
     """Merge the stored text into the form's text, without saving."""
     result = {}
     for code, stored in db.read(working_copy.get_working_copy, current_actor(), letter_id=view.id).items():
         base_text, yours = form[f"began_{code}"].data, form[f"text_{code}"].data or ""
+        if is_unasked and (base_text or "").split() == plain_text.remove_ids(stored.text).split():
+            continue  # A program may send an old version with a new page's base. Merging would overwrite.
         if base_text and form[f"text_{code}"].raw_data and form[f"version_{code}"].data != stored.version:
             result[code] = merge.merge_texts(
                 *map(plain_text.remove_ids, (base_text, stored.text, yours)), by_word=True

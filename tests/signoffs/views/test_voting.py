@@ -93,18 +93,9 @@ def test_conflicting_draft_edit_is_rejected_and_both_versions_are_shown(site):
     copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     texts = {f"text_{code}": draft.text for code, draft in copy.items()}
     versions = {f"version_{code}": str(draft.version) for code, draft in copy.items()}
-    site.post(
-        scenario.staff,
-        path,
-        **{**texts, "text_en": texts["text_en"].replace(" the ", " Mine. ", 1)},
-        **versions,
-    )
+    site.post(scenario.staff, path, **{**texts, "text_en": texts["text_en"] + "\nMine.\n"}, **versions)
     conflict_page = site.post(
-        scenario.staff,
-        path,
-        409,
-        **{**texts, "text_en": texts["text_en"].replace(" the ", " Yours. ", 1)},
-        **versions,
+        scenario.staff, path, 409, **{**texts, "text_en": texts["text_en"] + "\nYours.\n"}, **versions
     ).get_data(as_text=True)
     assert "Mine." in conflict_page
     assert "Yours." in conflict_page
