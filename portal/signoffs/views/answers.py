@@ -189,7 +189,10 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm, uploaded: str =
             key=form.key.data or "",
             entry=form.entry.data or "",
             passages=form.shown_passages,
-            company_name=form.company_name.data or "",
+            # Change list skips the notice of a corrected name, so that name is confirmed separately.
+            company_name=""
+            if replacement and form.seen_answer.data != "none"
+            else form.company_name.data or "",
             latin_name=form.entered_latin_name,
             english_title=form.english_title.data or "",
             printed_person=form.entered_person,

@@ -12,6 +12,7 @@ from tests.signoffs.views.browsing import open_link, sign
 from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, request_signer
 from tests.support.scenarios.mail_queue import list_message_rows
+from tests.support.scenarios.renames import rename_company
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 SIGNED = ["Bluff Oyters", "Night Ferry"]
@@ -127,3 +128,11 @@ def test_signer_who_leaves_an_edit_unsigned_is_emailed(site, thanks, monkeypatch
     for minutes, is_sent in ((0, False), (31, True)):
         worker.drain(at=datetime.now(UTC) + timedelta(minutes=minutes))
         assert any(row.template == "signoffs/works_replaced" for row in list_message_rows()) is is_sent
+
+
+@pytest.mark.variation
+def test_changing_the_list_does_not_confirm_a_new_company_name(site, round_id, thanks, printed):
+    signed_as = get_answer(site, round_id).act["member"]["names"]
+    rename_company(site.scenario, 0, "Dune Magazines")
+    follow(thanks, "Change list").press("Approve and sign", works_titles="Sun")
+    assert (printed(), get_answer(site, round_id).act["member"]["names"]) == (["Sun"], signed_as)
