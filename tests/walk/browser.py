@@ -17,6 +17,8 @@ from lxml.html import HtmlElement
 from werkzeug.datastructures import FileStorage, MultiDict
 from werkzeug.test import TestResponse, encode_multipart
 
+from portal.web.installation import TEMP_FILES_KEY
+
 Upload = tuple[str, bytes]
 """A file's name and content."""
 Values = dict[str, list[str]]
@@ -217,10 +219,14 @@ class Browser:
         self._app, self._client = app, app.test_client()
 
     def read_cookie(self) -> str:
-        """Return the content of the session cookie, which holds an answer during a detour."""
+        """Return the session cookie and the files that it names, such as an unsent answer."""
         cookie = self._client.get_cookie(self._app.config["SESSION_COOKIE_NAME"])
         serializer = self._app.session_interface.get_signing_serializer(self._app)
-        return str(serializer.loads(cookie.value)) if cookie else ""
+        content = str(serializer.loads(cookie.value)) if cookie else ""
+        files = self._app.extensions[TEMP_FILES_KEY]
+        return content + "".join(
+            files.get(digest).decode() for digest in files.digests() if digest in content
+        )
 
     def follow(self, link: Offer) -> Page:
         return self._load(link.url)
