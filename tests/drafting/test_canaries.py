@@ -221,7 +221,7 @@ def test_no_email_leaks_private_comments_to_other_users(planted):
         mails[f"To: {author_email}" in path.read_text()] += (
             f"{message['Subject']} {message.get_body(('plain',)).get_content()}"
         )
-    assert find_canaries(mails[True]) == {"canaryreason", "canarydeclined"}
+    assert find_canaries(mails[True]) == FROM_STAFF | {"canaryreason", "canaryproposal"}
     assert mails[False]
     assert find_canaries(mails[False]) == set()
 
