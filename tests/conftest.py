@@ -38,6 +38,7 @@ pytest.register_assert_rewrite("tests.support.scenarios")
 pytest_plugins = [
     "pytester",
     "tests.support.collection",
+    "tests.support.line_breaks",
     "tests.support.speedups",
     "tests.support.time_limits",
 ]

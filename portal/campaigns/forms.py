@@ -33,7 +33,8 @@ SIGNATORY_STYLE_LABELS: dict[str, Any] = {
 def read_recipients(field: TextAreaField) -> dict[str, Any]:
     """Parse the further recipients. A client that omits ``has_recipient_lines`` sends one on each line."""
     text = field.data or ""
-    is_one_per_line = field.raw_data == [text] and "has_recipient_lines" not in request.form
+    was_submitted = field.raw_data and field.raw_data[0].splitlines() == text.splitlines()
+    is_one_per_line = was_submitted and "has_recipient_lines" not in request.form
     return parse_recipients("\n\n".join(text.splitlines()) if is_one_per_line else text)
 
 

@@ -72,9 +72,6 @@ class ExhibitDescriptionForm(Form):
         values = self.values
         values["title"] = {**exhibit.title, **values["title"]}
         values["note"] = {**exhibit.note, **values["note"]}
-        # Browsers submit line breaks as CR LF, which must not count as an edit of the prompt.
-        if (values["prompt"] or "").splitlines() == (exhibit.prompt or "").splitlines():
-            del values["prompt"]
         return {**values, "shown": self.shown.data}
 
 

@@ -51,9 +51,12 @@ _CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]")
 """Unicode category Cc, except tab, line feed and carriage return."""
 
 
-def _strip_control_characters(value: Any) -> Any:
-    """Remove control characters from input: PostgreSQL cannot store NUL, and no name contains them."""
-    return _CONTROL.sub("", value) if isinstance(value, str) else value
+def _clean_input(value: Any) -> Any:
+    """Convert a browser's CR LF to LF, and remove control characters.
+
+    PostgreSQL cannot store NUL, and no name contains control characters.
+    """
+    return _CONTROL.sub("", value).replace("\r\n", "\n") if isinstance(value, str) else value
 
 
 def render_seat_field() -> Markup:
@@ -87,7 +90,7 @@ def _load_wtforms_translations(tag: str) -> gettext.NullTranslations:
 
 
 class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
-    """The base form: adds the CSRF token and the seat field, and strips control characters."""
+    """The base form: adds the CSRF token and the seat field, and cleans text with `_clean_input`."""
 
     problems: tuple[errors.FieldError, ...] = ()
     """The errors to show above the form, set by `catch_errors`."""
@@ -116,14 +119,16 @@ class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
             if issubclass(unbound.field_class, CSRFTokenField):
                 return unbound.bind(form=form, **{**options, "widget": _TokenAndSeat()})
             filters = unbound.kwargs.get("filters", [])
-            filters = (
-                [*filters, _strip_control_characters] if unbound.field_class is not PasswordField else filters
-            )
+            filters = [*filters, _clean_input] if unbound.field_class is not PasswordField else filters
             return unbound.bind(form=form, **{**options, **({"filters": filters} if filters else {})})
 
     def __init__(self, *args: Any, **kw: Any) -> None:
         super().__init__(*args, **kw)
         g.setdefault("forms", []).append(self)
+        for field in self:
+            # Earlier releases stored CR LF. Such a text must not look edited when it is submitted unchanged.
+            if isinstance(field.object_data, str) and field.data == field.object_data.replace("\r\n", "\n"):
+                field.data = field.object_data
 
     @contextmanager
     def catch_errors(

@@ -12,6 +12,7 @@ from portal.core.normalization import parse_search_query
 from portal.drafting.composition.brief import brief_from_json
 from portal.drafting.wizard.service import list_missing_exhibits
 from portal.evidence import service as evidence
+from portal.evidence.models import Exhibit
 from portal.evidence.validation import MAX_LENGTHS
 from tests.application.small_app import client_with_new_seat, submit
 from tests.evidence.test_bulk_upload import compose
@@ -118,3 +119,20 @@ def test_staff_edit_and_remove_an_exhibit_on_its_page(app, scenario, files):
     assert saved.addressee_only
     assert submit(client, f"/exhibits/{exhibit.id}/remove", on=path).status_code == 303
     assert load(scenario) == ()
+
+
+def test_prompt_and_description_can_have_line_breaks(app, scenario, files):
+    client, path = client_with_new_seat(app, scenario.staff), f"/exhibits/{add(scenario, files).id}/edit"
+    response = submit(client, path, title_en="A clip", prompt="one\ntwo\n", note_en="three\nfour")
+    assert response.status_code == 303
+    (saved,) = load(scenario)
+    assert (saved.prompt, saved.note["en"]) == ("one\ntwo\n", "three\nfour")
+
+
+def test_text_stored_with_crlf_is_not_edited_by_saving_it_unchanged(app, scenario, files):
+    exhibit, text = add(scenario, files), "one\r\ntwo"
+    with db.transaction() as session:
+        session.execute(sa.update(Exhibit).values(prompt=text, note={"en": text}))
+    client, path = client_with_new_seat(app, scenario.staff), f"/exhibits/{exhibit.id}/edit"
+    assert submit(client, path, prompt=text, note_en=text).status_code == 303
+    assert read_log(scenario) == ["added"]

@@ -277,8 +277,7 @@ def build_edit_form(languages: Iterable[str]) -> Any:
     for code in languages:
         setattr(EditForm, f"text_{code}", build_letter_field(code))
         setattr(EditForm, f"version_{code}", IntegerField(validators=[InputRequired()], widget=HiddenInput()))
-        began = StringField(filters=[lambda text: text and text.replace("\r\n", "\n")], widget=HiddenInput())
-        setattr(EditForm, f"began_{code}", began)
+        setattr(EditForm, f"began_{code}", StringField(widget=HiddenInput()))
     return EditForm
 
 

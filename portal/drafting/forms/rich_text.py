@@ -36,10 +36,9 @@ class RichTextField(TextAreaField):  # type: ignore[misc]  # wtforms ships no ty
             formdata[self.name] = [json_to_source(document, self.mode, self.language)]
             formdata = MultiDict(formdata)
         super().process(formdata, data, extra_filters)
-        if self.data and formdata:
+        if self.data and formdata and self.mode is EditorMode.passage and not document:
             # In a passage's text area, as in Markdown, the end of a line is only a space.
-            is_typed_passage = self.mode is EditorMode.passage and not document
-            self.data = " ".join(self.data.split()) if is_typed_passage else self.data.replace("\r\n", "\n")
+            self.data = " ".join(self.data.split())
 
     def __call__(self, **kwargs: Any) -> Any:
         kwargs["lang"] = self.language or current_language()
