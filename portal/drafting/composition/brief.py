@@ -428,6 +428,8 @@ def _parse_exhibit(
     sha256 = reader.line(value, "sha256", f"{where}.sha256")
     if sha256 is not None and not re.fullmatch(r"sha256:[0-9a-f]{64}", sha256):
         reader.add_error(f"{where}.sha256", msg("Enter a hash in the format sha256:0123…"))
+    if sha256 is not None:  # The texts describe a file, and are validated when it is added as an exhibit.
+        reader = reader.verbatim()
     return BriefExhibit(
         number=number,
         title=reader.text(value, "title", f"{where}.title", most=200),

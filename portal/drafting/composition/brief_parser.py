@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import tomllib
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from datetime import date, datetime
 from typing import Any
 
@@ -70,12 +70,25 @@ def dump_toml(value: Mapping[str, Any], within: str = "") -> str:
     return tomli_w.dumps(value).removeprefix(f"[{path}]\n")
 
 
+def _check_storable(text: str, _max_characters: int) -> LazyMessage | None:
+    """Reject only NUL and surrogates, which a database cannot store."""
+    match = re.search(r"[\x00\ud800-\udfff]", text)
+    return check_text(match[0], 1) if match else None
+
+
 class BriefFieldReader:
     """A field validator that collects errors in ``problems``. Methods return a usable value on error too."""
 
     def __init__(self, languages: tuple[str, ...]) -> None:
         self.languages = languages
         self.problems: list[FieldError] = []
+        self._check_text: Callable[[str, int], LazyMessage | None] = check_text
+
+    def verbatim(self) -> BriefFieldReader:
+        """Return a reader that shares ``problems``, but does not apply the rules for a letter's text."""
+        reader = BriefFieldReader(self.languages)
+        reader.problems, reader._check_text = self.problems, _check_storable
+        return reader
 
     def add_error(self, where: str, sentence: LazyMessage) -> None:
         self.problems.append(FieldError(where, sentence))
@@ -162,7 +175,7 @@ class BriefFieldReader:
             error = (
                 msg("Enter the text in the language “%(language)s”.", language=language)
                 if not isinstance(text, str)
-                else check_text(text, most)
+                else self._check_text(text, most)
             )
             if error is not None:
                 self.add_error(f"{where}.{language}", error)
@@ -197,7 +210,7 @@ class BriefFieldReader:
         raw = value.get(key)
         if raw is None:
             return None
-        error = check_text(raw, 2_000) if isinstance(raw, str) else msg("This value must be text.")
+        error = self._check_text(raw, 2_000) if isinstance(raw, str) else msg("This value must be text.")
         if error is not None:
             self.add_error(where, error)
         return str(raw)

@@ -130,3 +130,23 @@ def test_a_step_saved_by_version_0_1_without_languages_means_all_languages(parts
 def test_malformed_language_codes_are_ignored(parts: Parts) -> None:
     parts[WizardStep.tone]["languages"] = ["en", "en", "not a language"]
     assert list_errors(parts) == []
+
+
+def describe_stored_exhibits(text: str) -> WizardContext:
+    texts = dict.fromkeys(("prompt", "url", "version", "work"), text)
+    stored = {**texts, "title": {"en": text}, "note": {"en": text}, "sha256": "sha256:" + "0" * 64}
+    return replace(CONTEXT, exhibits=tuple({**exhibit, **stored} for exhibit in CONTEXT.exhibits))
+
+
+@pytest.mark.parametrize("text", ["a witch ", "{style}", "one\n\ttwo", pytest.param("x" * 2_001, id="long")])
+def test_stored_exhibit_is_not_validated_as_letter_text(parts: Parts, text: str) -> None:
+    context = describe_stored_exhibits(text)
+    assert list_errors(parts, context) == []
+    stored_brief = brief_from_json(assemble_brief(parts, context)).as_json()
+    assert brief_from_json(stored_brief).exhibits[0].prompt == text
+
+
+@pytest.mark.parametrize("code_point", [0, 0xD800])
+def test_exhibit_text_that_cannot_be_stored_is_rejected(parts: Parts, code_point: int) -> None:
+    with pytest.raises(ValidationError):
+        brief_from_json(assemble_brief(parts, describe_stored_exhibits(chr(code_point))))
