@@ -123,7 +123,8 @@ def build_draft(
     """Return the default email for a letter. Raise `Conflict` unless the letter is in force."""
     require_permission(act, Permission.delivery_record)
     issue = get_correspondence_issue(session, act, issue_id=issue_id)
-    addenda = _require_in_force(session, act, issue, edition)
+    letters.require_in_force(issue)
+    addenda = letters.get_addenda(session, act, issue_id=issue.id, name=edition)
     record = issue.editions[0].projection
     preferred = record.get("presentation", {}).get("recipient_language") or record.get("prevails")
     language = match_language(preferred or record["languages"][0]) or SOURCE_LANGUAGE
@@ -177,17 +178,6 @@ def _list_last_addresses(session: Session, issue: IssueView) -> list[str]:
     ).all()
     last = (row.to_text for row in rows if row.prepared_at == rows[-1].prepared_at and not row.is_copy)
     return list(dict.fromkeys(last))
-
-
-def _require_in_force(
-    session: Session, act: Actor, issue: IssueView, edition: EditionKind = EditionKind.addressee
-) -> LetterAddenda:
-    """Return the addenda. Raise `Conflict` unless the letter, and any that it supplements, is in force."""
-    letters.require_in_force(issue)
-    addenda = letters.get_addenda(session, act, issue_id=issue.id, name=edition)
-    if not addenda.stands:
-        raise Conflict(msg("%(reference)s is no longer in effect.", reference=issue.supplements))
-    return addenda
 
 
 def _build_enclosure(issue: IssueView, kind: EditionKind) -> Enclosure:
@@ -360,7 +350,7 @@ def check_before_sending(context: Mapping[str, Any]) -> dict[str, Any]:
 
     def check(session: Session, act: Actor) -> None:
         for issue_id in context["issue_ids"]:
-            _require_in_force(session, act, letters.get_issue(session, act, issue_id))
+            letters.require_in_force(letters.get_issue(session, act, issue_id))
 
     try:
         db.read(check, system_actor(datetime.now(UTC)))

@@ -110,7 +110,7 @@ class CampaignStatus:
     def stage(self) -> LetterStage:
         """The letter's stage. It is a draft again after a round that did not lead to a letter."""
         if self.issue is not None and self.issue.sealed_at is not None:
-            return LetterStage.issued if self.issue.is_in_force else LetterStage(self.issue.state)
+            return LetterStage(self.issue.state) if self.issue.ended_at else LetterStage.issued
         if self.letter is not None and self.letter.abandoned_at is not None:
             return LetterStage.discarded
         if self.round is None or not self.round.leads_to_letter:

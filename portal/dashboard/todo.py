@@ -423,7 +423,7 @@ def _list_correspondence_todos(
             Permission.inquiry_handle,
         )
     for entry in overview.issues:
-        if entry.issue.state in {"withdrawn", "superseded"}:
+        if not entry.issue.is_in_force:
             continue
         reference = entry.issue.reference
         yield from _list_delivery_todos(session, entry)

@@ -79,11 +79,13 @@ class IssueView:
     successor: str | None = None
     """The reference of the letter that superseded this one."""
     ended_at: datetime | None = None
+    has_original_ended: bool = False
+    """Whether this is a supplement to a letter that was withdrawn or superseded."""
 
     @property
     def is_in_force(self) -> bool:
-        """Whether the letter is in force: sealed, and neither withdrawn nor superseded."""
-        return self.state in IN_FORCE_STATES
+        """Whether the letter is sealed, and neither it nor the letter that it supplements has ended."""
+        return self.state in IN_FORCE_STATES and not self.has_original_ended
 
     @property
     def is_statement(self) -> bool:

@@ -136,7 +136,8 @@ def require_in_force(view: IssueView) -> None:
     if view.state == IssueState.reserved:
         raise Conflict(msg("The letter has not been sealed yet. Try again in a minute."))
     if not view.is_in_force:
-        raise Conflict(msg("%(reference)s is no longer in effect.", reference=view.reference))
+        reference = view.supplements if view.has_original_ended else view.reference
+        raise Conflict(msg("%(reference)s is no longer in effect.", reference=reference))
 
 
 def withdraw_issue(
@@ -493,6 +494,8 @@ def build_issue_view(session: Session, row: Issue, *, only: Edition | None = Non
     """Convert an `Issue` row to an `IssueView`. With *only*, it has just that edition and no copies."""
     editions = [only] if only else db.list_related(session, Edition.issue_id, row.id)
     copies = get_latest_copies(session, row.id) if editions and not only else {}
+    cited = editions[0].projection.get("supplements") if editions else None
+    original = queries.get_issue_by_reference(session, cited["reference"]) if cited else None
     return IssueView(
         id=row.id,
         letter_id=row.letter_id,
@@ -506,6 +509,7 @@ def build_issue_view(session: Session, row: Issue, *, only: Edition | None = Non
         end_reason=case_names.get_public_reason(session, row),
         successor=row.successor,
         ended_at=row.ended_at,
+        has_original_ended=original is not None and original.state not in IN_FORCE_STATES,
         editions=tuple(
             _build_edition_view(edition_row, copies.get(edition_row.edition)) for edition_row in editions
         ),

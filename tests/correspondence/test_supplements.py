@@ -8,6 +8,7 @@ from portal.core.errors import Conflict, ValidationError
 from portal.dashboard import member_merge
 from portal.dashboard.progress import get_current_letter
 from portal.drafting import corrections, working_copy
+from portal.drafting.models import Letter
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.issuance import service as issuance
@@ -15,7 +16,7 @@ from portal.letters.register import queries
 from portal.letters.verification import service as verification
 from portal.signoffs import service as signoffs
 from tests.application.rows import insert
-from tests.application.small_app import client_of
+from tests.application.small_app import client_of, submit
 from tests.correspondence.issued_letter import IssuedLetterFixture
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
@@ -223,3 +224,34 @@ def test_merge_with_a_confidential_signer_changes_nothing_public(issued):
         db.fetch(queries.describe_supplemented_letter, {"reference": issued.letter.reference})["before"] == 3
     )
     assert db.fetch(queries.count_signatories, issued.letter.id) == issued.get_addenda("addressee").total == 2
+
+
+def test_notice_on_a_statement_returns_to_the_register(app, make_scenario, tmp_path):
+    scenario = make_scenario(3, officers=1)
+    with db.transaction() as session:  # A letter from the template cannot be a statement.
+        session.get_one(Letter, scenario.letter_id).brief = {"title": {"en": "Fees"}}
+    changes = {"title": {"en": "Fees"}, "addressee": {"names": {}}, "summary": {}, "order_rule": "gojuon"}
+    db.run(campaigns.update_campaign, scenario.staff, campaign_id=scenario.campaign_id, **changes)
+    issued = IssuedLetterFixture(scenario, open_test_installation(tmp_path / "installation"))
+    staff, path = client_of(app, scenario.staff), f"/issues/{issued.letter.id}/supplements"
+    assert submit(staff, path, kind="correction", text_en="The fee is annual.").location == path
+    assert "The fee is annual." in staff.get(path).text
+
+
+def test_unsent_supplement_is_no_task_once_its_letter_is_withdrawn(app_and_letter):
+    app, issued = app_and_letter
+    supplement, staff = issued.issue_supplement(3), client_of(app, issued.scenario.staff)
+    status = f"/rounds/{supplement.round_id}"
+    assert f"/issues/{supplement.id}/send" in staff.get(status).text
+    issued.run(letters.withdraw_issue, reason="Settled.")
+    assert f"{issued.letter.reference} is no longer in effect." in staff.get(status).text
+    for path in (
+        "/",
+        status,
+        f"/campaigns/{supplement.campaign_id}/correspondence",
+        f"/issues/{supplement.id}",
+    ):
+        page = staff.get(path)
+        assert page.status_code == 200
+        for text in ("not yet sent", f"/issues/{supplement.id}/send", f"/issues/{supplement.id}/publish"):
+            assert text not in page.text, path

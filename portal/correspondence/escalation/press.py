@@ -11,7 +11,6 @@ from itertools import takewhile
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
-from portal.core.errors import Conflict
 from portal.core.i18n.dates import DateStyle, format_instant
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_plural, multilingual_message
 from portal.core.i18n.stamps import localize_stamp
@@ -210,8 +209,6 @@ def build_press_kit(
     If staff left the statement out, its file holds only the embargo notice, if any.
     """
     letters.require_in_force(page.issue)
-    if (original := page.sequel.first) and not original.stands:
-        raise Conflict(msg("%(reference)s is no longer in effect.", reference=original.reference))
     text = load_press_text(session, page, draft)
     statement = build_press_statement(build_public_case(page), text.texts)
     paths: dict[str, Callable[[], bytes]] = {}

@@ -47,6 +47,8 @@ def supplements(issue_id: str) -> ResponseReturnValue:
             "correspondence/supplements.html", view=view, form=form, problems=result.problems
         )
         return page, result.status
+    if view.issue.is_statement:
+        return flash_and_redirect(msg("Supplement added to the register."), ".supplements", issue_id=issue_id)
     message = msg("Supplement added to the register. Use the draft notice below to inform the recipient.")
     return flash_and_redirect(message, ".prepared", issue_id=issue_id, purpose="supplement")
 
