@@ -13,20 +13,17 @@ from portal import db
 from portal.core.assurance import Assurance
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
-from portal.identity.people.email_addresses import get_email_domain
-from portal.identity.people.sign_in_methods import (
-    build_sign_in_conditions,
-    list_covered_domains,
-    select_accounts,
-)
+from portal.identity.people.sign_in_methods import build_sign_in_conditions, select_accounts
 from portal.members import service as members
 from portal.members.invitations.overview import select_invitations
 from portal.members.registry.membership import select_departed
 from portal.signoffs.models import IS_MEMBER, RollEntry, RoundState
 from portal.signoffs.requests.former_signers import filter_own_requests
+from portal.signoffs.requests.links import list_needing_sign_in
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_round
+from portal.signoffs.requests.stage import build_round_stage
 from portal.signoffs.rounds.frame import get_assurance
-from portal.signoffs.rounds.queries import get_round_row
+from portal.signoffs.rounds.queries import build_round_view, get_round_row
 
 _INVITATION_REASONS: Final = {
     "declined": msg("The signer declined the account that they need to sign."),
@@ -51,7 +48,7 @@ class Obstacle:
 def map_obstacles(session: Session, round_id: str) -> Mapping[str, Obstacle]:
     """Return the obstacles in an open round by member id, even for a company that has answered.
 
-    A signer whose next reminder brings a first or renewed invitation has none. All are loaded together.
+    A signer whose next reminder brings a first or renewed invitation has none.
     """
     round_ = get_round_row(session, round_id)
     if round_.state is not RoundState.open:
@@ -64,7 +61,7 @@ def map_obstacles(session: Session, round_id: str) -> Mapping[str, Obstacle]:
         seats = members.get_active_seats_by_member(session, (row.member_id for row in rows))
         found = [_check_strict(row, seats.get(row.member_id, ())) for row in rows]
     else:
-        signing_in = _list_signing_in(session, rows)
+        signing_in = list_needing_sign_in(session, rows, build_round_stage(build_round_view(session, round_)))
         found = [_check_standard(row, must_sign_in=row.id in signing_in) for row in rows]
     return {row.member_id: obstacle for row, obstacle in zip(rows, found, strict=True) if obstacle}
 
@@ -121,17 +118,6 @@ def _explain_missing_account(row: Any) -> LazyMessage:
     return _INVITATION_REASONS.get(row.invitation_state, msg("The signer has no account at this company."))
 
 
-def _list_signing_in(session: Session, rows: Sequence[Any]) -> set[str]:
-    """Return `links.list_needing_sign_in` for the rows of `_query_doubtful`, without a query for each."""
-    applies_to_all = members.get_association(session).second_factor_for_all
-    covered = list_covered_domains(session)
-    return {
-        row.id
-        for row in rows
-        if applies_to_all or row.takes_no_code or (row.member_id, get_email_domain(row.email)) in covered
-    }
-
-
 def _select_signers(round_id: str) -> sa.Select[*tuple[Any, ...]]:
     """Select the current members' requests to sign, with the state of their accounts and invitations."""
     request, account = SignatureRequest, select_accounts()
@@ -142,7 +128,7 @@ def _select_signers(round_id: str) -> sa.Select[*tuple[Any, ...]]:
         later.c.state == "pending",
         request.invitation_id.is_(None) | (later.c.id > request.invitation_id),
     )
-    is_linked, can_sign_in, takes_no_code = build_sign_in_conditions(account, request.member_id)
+    is_linked, can_sign_in = build_sign_in_conditions(account, request.member_id)
     roll = sa.select(RollEntry.member_id).where(RollEntry.round_id == round_id, IS_MEMBER)
     return (
         sa.select(request.id, request.member_id, request.name, request.email, request.email_key)
@@ -154,7 +140,6 @@ def _select_signers(round_id: str) -> sa.Select[*tuple[Any, ...]]:
             account.c.disabled_at.is_not(None).label("is_disabled"),
             (is_linked & ~can_sign_in).label("has_lost_sso"),
             (can_sign_in | is_linked).label("has_account"),
-            takes_no_code.label("takes_no_code"),
         )
         .outerjoin_from(request, account, account.c.email_key == request.email_key)
         .outerjoin(invitation, invitation.c.id == request.invitation_id)

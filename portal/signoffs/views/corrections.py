@@ -25,7 +25,7 @@ from portal.drafting.forms.letters import build_letter_field
 from portal.drafting.imports.service import list_import_notices, list_remaining_doubts
 from portal.drafting.service import order_languages
 from portal.drafting.text.plain_text import remove_ids
-from portal.drafting.text.redline import compare_documents, group_redline_rows
+from portal.drafting.text.redline import compare_languages, group_redline_rows
 from portal.signoffs import service, tally
 from portal.signoffs.corrections import edits, objections
 from portal.signoffs.corrections import service as corrections
@@ -397,14 +397,13 @@ def object_to(round_id: str) -> ResponseReturnValue:
     old, new = db.fetch(
         lambda session: [drafting.load_revision(session, id_).document for id_ in (old_id, view.revision_id)]
     )
-    lines = {code: compare_documents(old, new, code) for code in new.languages}
     page = render_template(
         "signoffs/object.html",
         round=view,
         now=status,
         form=form,
         problems=form.problems,
-        row_groups={code: group_redline_rows(language_lines) for code, language_lines in lines.items()},
-        codes=order_languages(tuple(lines), current_language()),
+        row_groups=compare_languages(old, new),
+        codes=order_languages(new.languages, current_language()),
     )
     return page, form.status_code
