@@ -156,8 +156,6 @@ def send_for_signature(
     )
     update_campaign(session, act, review, strict=strict)
     set_options(session, act, review, letter_options, order_rule, bind_issuers(review, issuers, member_ids))
-    note = "" if review.sent_round else note
-    publish_changes(session, act, review, note, notify=False)
     terms = signoffs.RoundTerms(deadline, visibility, officers_needed)
     plan = _RoundPlan(rule, terms, seal, accept_typed_signatories, pause_at_deadline)
     return _start_signing(session, act, review, member_ids, plan=plan, options=options, note=note)
@@ -197,7 +195,9 @@ def _start_signing(
     options: _RequestOptions,
     note: str,
 ) -> signoffs.RoundView:
-    """Open a round on the published revision, and email everyone on its roll."""
+    """Publish the working copy, open a round on it, and email everyone on its roll."""
+    note = "" if review.sent_round else note
+    publish_changes(session, act, review, note, notify=False)
     view = _open_round(session, act, review, member_ids, plan)
     _request_signatures(session, act, view, review.matches, member_ids, options=options)
     _notify_others(session, act, review, view, "\n".join(filter(None, [note, *_describe_changes(review)])))
@@ -280,15 +280,11 @@ def circulate_letter(
         session, act, campaign_id=campaign_id, member_ids=member_ids.values(), notify=is_strict
     )
     if not is_strict:
-        invitees = [
-            _to_invitee(languages, member_ids[match.key], match.signer_with_language)
-            for match in review.matches
-        ]
         requests.request_comments(
             session,
             act,
             letter_id=letter_id,
-            invitees=invitees,
+            invitees=_list_invitees(languages, review.matches, member_ids),
             message=message,
             due=deadline,
             copy_colleagues=copy_colleagues,
@@ -413,14 +409,11 @@ def _request_signatures(
     *,
     options: _RequestOptions,
 ) -> None:
-    invitees = [
-        _to_invitee(view.subject, member_ids[match.key], match.signer_with_language) for match in matches
-    ]
     requests.request_signatures(
         session,
         act,
         round_id=view.id,
-        invitees=invitees,
+        invitees=_list_invitees(tuple(view.subject), matches, member_ids),
         message=options.message,
         about=options.about,
         copy_colleagues=options.copy_colleagues,
@@ -458,6 +451,12 @@ def _is_repeat(
         and address_key(sent_requests[match.key].email) == address_key(match.signer.email)
         for match in matches
     )
+
+
+def _list_invitees(
+    languages: Sequence[str], matches: Iterable[Match], member_ids: Mapping[str, str]
+) -> list[Invitee]:
+    return [_to_invitee(languages, member_ids[match.key], match.signer_with_language) for match in matches]
 
 
 def _to_invitee(languages: Iterable[str], member_id: str, signer: Signer) -> Invitee:

@@ -27,23 +27,7 @@ _LABELS: Final = (
 def find_doubts(blocks: Sequence[tuple[Part, Sequence[Passage]]]) -> set[int]:
     """Return the indexes of the blocks whose part the user should check."""
     parts = [part for part, _ in blocks]
-    body = [n for n, part in enumerate(parts) if part is Part.body]
-    doubts = {n for end in (body, body[::-1]) for n in takewhile(lambda n: _is_fragment(blocks[n][1]), end)}
-    if len(doubts) == len(body):  # Nothing sets these lines apart from the rest.
-        doubts.clear()
-    # Without a closing, a colon that no full sentence follows may introduce the signatories.
-    ending = takewhile(
-        lambda n: (
-            Part.closing not in parts
-            and all(
-                (p.is_line or (p.kind is BlockKind.item and conventions.has_names(p.lines)))
-                and (not p.is_prose or p.line.endswith((":", "...")))
-                for p in blocks[n][1]
-            )
-        ),
-        body[:0:-1],
-    )
-    doubts.update(dropwhile(lambda n: not blocks[n][1][0].line.endswith(":"), sorted(ending)))
+    doubts = _find_body_doubts(blocks, parts)
     postal = {part for part, block in blocks if any(p.has(conventions.CONTACT) for p in block)}
     addresses = [block[0].text for part, block in blocks if part is Part.recipient]
     # The address has no salutation, adjoins the letterhead above the date, or may have been taken for it.
@@ -89,6 +73,27 @@ def find_doubts(blocks: Sequence[tuple[Part, Sequence[Passage]]]) -> set[int]:
         ):
             doubts.add(number)
     return doubts.union(find_removal_doubts(blocks))
+
+
+def _find_body_doubts(blocks: Sequence[tuple[Part, Sequence[Passage]]], parts: Sequence[Part]) -> set[int]:
+    """Return the indexes of the blocks at either end of the body that may not belong to it."""
+    body = [n for n, part in enumerate(parts) if part is Part.body]
+    doubts = {n for end in (body, body[::-1]) for n in takewhile(lambda n: _is_fragment(blocks[n][1]), end)}
+    if len(doubts) == len(body):  # Nothing sets these lines apart from the rest.
+        doubts.clear()
+    # Without a closing, a colon that no full sentence follows may introduce the signatories.
+    ending = takewhile(
+        lambda n: (
+            Part.closing not in parts
+            and all(
+                (p.is_line or (p.kind is BlockKind.item and conventions.has_names(p.lines)))
+                and (not p.is_prose or p.line.endswith((":", "...")))
+                for p in blocks[n][1]
+            )
+        ),
+        body[:0:-1],
+    )
+    return doubts.union(dropwhile(lambda n: not blocks[n][1][0].line.endswith(":"), sorted(ending)))
 
 
 def _is_fragment(block: Sequence[Passage]) -> bool:

@@ -73,8 +73,6 @@ def signers(letter_id: str) -> ResponseReturnValue:
             return redirect(
                 url_for("sending.review", letter_id=saved_id, sign_on=request.form.get("sign_on")), 303
             )
-    pages = table.paginate(rows, reorder=not form.is_row_action)
-    shown_page = request.form.get("shown-page", 1, type=int) if form.is_row_action else 1
     listed_ids = {row.result for row in rows}
     page = render_template(
         "sending/signers.html",
@@ -85,12 +83,8 @@ def signers(letter_id: str) -> ResponseReturnValue:
         outdated=outdated,
         left_out=left_out,
         emptied=db.fetch(list_emptied_signers, letter.id) if request.method == "GET" else (),
-        rows=rows,
-        detail_columns=_list_detail_columns(rows),
         guess_language=service.guess_language,
-        pages=pages,
-        page=max(1, min(request.form.get("show-page", shown_page, type=int), len(pages))),
-        hidden_fields=form.get_hidden_fields(table, entries),
+        **_describe_table(form, table, rows, entries),
         preview=_build_preview(entries),
         suggestions=[signer for signer in suggestions if signer.member_id not in listed_ids],
         read_picker_input=read_picker_input,
@@ -136,6 +130,21 @@ def _leave_out_unreachable(
     for entry in left_out:
         table.rows[entry.index].is_removed = True
     return [entry.match.signer.company for entry in left_out]
+
+
+def _describe_table(
+    form: SignersForm, table: SignerTable, rows: Sequence[CheckedRow], entries: SignerEntries
+) -> dict[str, object]:
+    """Paginate the table, and return the template's values for it."""
+    pages = table.paginate(rows, reorder=not form.is_row_action)
+    shown_page = request.form.get("shown-page", 1, type=int) if form.is_row_action else 1
+    return {
+        "rows": rows,
+        "detail_columns": _list_detail_columns(rows),
+        "pages": pages,
+        "page": max(1, min(request.form.get("show-page", shown_page, type=int), len(pages))),
+        "hidden_fields": form.get_hidden_fields(table, entries),
+    }
 
 
 def _list_detail_columns(rows: Sequence[CheckedRow]) -> list[TableField]:

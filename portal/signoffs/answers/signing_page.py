@@ -205,6 +205,50 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
     (line,) = apply_current_names(session, [ballot.line])
     # A member on the roll can read the round's text even after leaving the campaign.
     document = drafting.load_revision(session, view.revision_id).document
+    entry = build_own_entry(session, act, frame=view.frame)
+    latest = None if is_open else service.find_letter_ballot(session, act, letter_id=view.letter_id)
+    may_answer = act.may(Permission.signoff_place) or act.may(Permission.answer_prepare)
+    request = requests.list_requests(session, act, round_id=view.id).get(line.member_id)
+    own, digests = _load_company_data(
+        session, act, ballot, line, document, request=request, signer=entry.signer
+    )
+    return SigningPage(
+        round=view,
+        line=line,
+        document=document,
+        request=request,
+        since=own.context.since,
+        changed_parts=list_parts_changed_earlier(session, view, line.member_id),
+        entry=entry,
+        mentions=get_mention_notice(
+            session, view, line, own.submission.id if own.submission else None, with_offers=True
+        ),
+        digests=digests,
+        is_open=is_open,
+        can_answer=is_open and may_answer and (act.grant is None or act.grant.round_id == view.id),
+        own=own,
+        is_copy=bool(act.grant and act.grant.is_copy),
+        has_left=act.has_left,
+        needs_name=bool(act.grant and act.grant.needs_name),
+        next_round_id=latest.round.id if latest and latest.round.id != view.id else None,
+        asks_name=bool(
+            ballot.acts and not act.has_left and find_name_to_confirm(session, view, line.member_id)
+        ),
+    )
+
+
+def _load_company_data(
+    session: Session,
+    act: Actor,
+    ballot: service.MemberBallot,
+    line: RollLine,
+    document: Document,
+    *,
+    request: SignatureRequestView | None,
+    signer: str,
+) -> tuple[CompanyData, DisplayedDigests]:
+    """Return the company's own part of the page, and the digests that its answer would be bound to."""
+    view, is_open = ballot.round, ballot.round.accepts_answers(act.at)
     submission = works.get_latest_submission(session, view.campaign_id, line.member_id)
     has_submitted = submission is not None
     if submission is not None and submission.state == "returned":
@@ -216,58 +260,31 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
     )
     counts = works.count_works_by_consent(session, submission.id) if submission else {}
     listed = count_listed_works(counts, {}, view.frame["addressee"])
-    entry = build_own_entry(session, act, frame=view.frame)
-    latest = None if is_open else service.find_letter_ballot(session, act, letter_id=view.letter_id)
     order = view.frame["order"]
-    may_answer = act.may(Permission.signoff_place) or act.may(Permission.answer_prepare)
-    request = requests.list_requests(session, act, round_id=view.id).get(line.member_id)
     job_title, english_title = _suggest_titles(session, act, view, line.member_id, request)
     needs_name = bool(act.grant and act.grant.needs_name)
     given_name = get_last_given_name(session, line.member_id, act.person_id) if needs_name else ""
-    return SigningPage(
-        round=view,
-        line=line,
-        document=document,
-        request=request,
-        since=context.since,
-        changed_parts=list_parts_changed_earlier(session, view, line.member_id),
-        entry=entry,
-        mentions=get_mention_notice(
-            session, view, line, submission.id if submission else None, with_offers=True
-        ),
-        digests=digests,
-        is_open=is_open,
-        can_answer=is_open and may_answer and (act.grant is None or act.grant.round_id == view.id),
-        own=CompanyData(
-            ballot=ballot,
-            submission=submission,
-            has_submitted=has_submitted,
-            listed=tuple((works.LISTING_LABELS[listing], number) for listing, number in listed.items()),
-            counts=counts,
-            context=context,
-            position=describe_list_position(line, order) if is_sortable(line, order) else None,
-            behalf=preview_coalition_paragraph(session, act, view=view, languages=document.languages),
-            supplement_round_id=find_signed_supplement(session, view, line.member_id),
-            job_title=job_title,
-            english_title=english_title,
-            latin_name=get_last_latin_name(
-                session, view.letter_id, line.member_id, entry.signer or given_name
-            ),
-            given_name=given_name,
-            featured=find_featured_sentence(session, view.campaign_id, view.frame, document, line.member_id)
-            if is_open
-            else None,
-            printed_person=get_last_printed_person(session, view.letter_id, line.member_id),
-            marked=list_marked_titles(session, view, submission) if submission and is_open else (),
-        ),
-        is_copy=bool(act.grant and act.grant.is_copy),
-        has_left=act.has_left,
-        needs_name=needs_name,
-        next_round_id=latest.round.id if latest and latest.round.id != view.id else None,
-        asks_name=bool(
-            ballot.acts and not act.has_left and find_name_to_confirm(session, view, line.member_id)
-        ),
+    own = CompanyData(
+        ballot=ballot,
+        submission=submission,
+        has_submitted=has_submitted,
+        listed=tuple((works.LISTING_LABELS[listing], number) for listing, number in listed.items()),
+        counts=counts,
+        context=context,
+        position=describe_list_position(line, order) if is_sortable(line, order) else None,
+        behalf=preview_coalition_paragraph(session, act, view=view, languages=document.languages),
+        supplement_round_id=find_signed_supplement(session, view, line.member_id),
+        job_title=job_title,
+        english_title=english_title,
+        latin_name=get_last_latin_name(session, view.letter_id, line.member_id, signer or given_name),
+        given_name=given_name,
+        featured=find_featured_sentence(session, view.campaign_id, view.frame, document, line.member_id)
+        if is_open
+        else None,
+        printed_person=get_last_printed_person(session, view.letter_id, line.member_id),
+        marked=list_marked_titles(session, view, submission) if submission and is_open else (),
     )
+    return own, digests
 
 
 def _suggest_titles(

@@ -115,9 +115,7 @@ def open_round(
     round, and `StaleDataError` if anything in *seen* has changed.
     """
     require_permission(act, Permission.round_open)
-    # Lock the campaign so that its participants, addressee and exhibits cannot change before they are frozen.
-    campaigns.lock_campaign(session, drafting.load_letter(session, letter_id).campaign_id)
-    letter = drafting.lock_letter(session, letter_id)
+    letter = _lock_letter_and_campaign(session, letter_id)
     lines = (
         build_roll(session, letter, include_invited=include_invited, also=also)
         if only is None
@@ -131,21 +129,41 @@ def open_round(
         _require_preview_current(
             seen, compute_opening_digests(letter, lines, parsed_rule, letter_frame, terms)
         )
-    facts = collect_readiness_facts(
-        session, act, letter, lines, parsed_rule, terms.deadline, officers_needed=officers_needed, seal=seal
-    )
-    checks = readiness.check_round_readiness(facts)
-    if readiness.allows_opening(checks):
-        checks += preflight.check_latest_revision(session, act, letter, lines, parsed_rule, letter_frame)
+    checks = _run_checks(session, act, letter, lines, parsed_rule, letter_frame, terms=terms, seal=seal)
     _require_ready(checks, accept_typed_signatories=accept_typed_signatories)
     row = _insert_round(
         session, act, letter, lines=lines, rule=parsed_rule, letter_frame=letter_frame, terms=terms
     )
     if pause_at_deadline and not letter.supplements:
         row.decision_days = _DECISION_DAYS
-    view = build_round_view(session, row)
-    _record_opening(session, act, view, [line.member_id for line in lines], notify=notify)
-    return view
+    return _record_opening(session, act, row, [line.member_id for line in lines], notify=notify)
+
+
+def _lock_letter_and_campaign(session: Session, letter_id: str) -> drafting.LetterView:
+    """Keep the text, participants, addressee and exhibits from changing before they are frozen."""
+    campaigns.lock_campaign(session, drafting.load_letter(session, letter_id).campaign_id)
+    return drafting.lock_letter(session, letter_id)
+
+
+def _run_checks(
+    session: Session,
+    act: Actor,
+    letter: drafting.LetterView,
+    lines: tuple[RollLine, ...],
+    rule: dict[str, Any],
+    letter_frame: dict[str, Any],
+    *,
+    terms: RoundTerms,
+    seal: readiness.SealFacts | None,
+) -> Sequence[readiness.CheckResult]:
+    """Run the readiness checks and, unless one of them blocks the round, the preflight."""
+    facts = collect_readiness_facts(
+        session, act, letter, lines, rule, terms.deadline, officers_needed=terms.officers_needed, seal=seal
+    )
+    checks = readiness.check_round_readiness(facts)
+    if readiness.allows_opening(checks):
+        checks += preflight.check_latest_revision(session, act, letter, lines, rule, letter_frame)
+    return checks
 
 
 def _validate_officer_count(count: int) -> None:
@@ -156,9 +174,10 @@ def _validate_officer_count(count: int) -> None:
 
 
 def _record_opening(
-    session: Session, act: Actor, view: RoundView, member_ids: Sequence[str], *, notify: bool
-) -> None:
+    session: Session, act: Actor, row: Round, member_ids: Sequence[str], *, notify: bool
+) -> RoundView:
     """Log the new round, lapse outdated sign-on requests, and ask earlier supporters to sign again."""
+    view = build_round_view(session, row)
     log.append(session, act, "signoffs:round:opened", view.id, _build_log_payload(view, len(member_ids)))
     lapse_requests(session, act, view)
     _carry_over_supporters(session, act, view)
@@ -166,6 +185,7 @@ def _record_opening(
         _report_renamed_signers(session, act, member_ids)
     if notify:
         emails.notify_members(session, act, template="signoffs/opened", round_=view, member_ids=member_ids)
+    return view
 
 
 def _report_renamed_signers(session: Session, act: Actor, member_ids: Sequence[str]) -> None:
