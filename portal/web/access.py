@@ -14,6 +14,7 @@ from werkzeug.exceptions import BadRequest
 from portal.core.errors import Forbidden, NotFound, PortalError, StaleDataError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import SELF_SERVICE_PERMISSIONS, Permission
+from portal.web import code_sessions
 from portal.web.context import (
     SAFE_METHODS,
     SecondFactorRequiredError,
@@ -210,6 +211,7 @@ def reject_malformed_request() -> None:
     This covers an unknown Host header, a body over the route's size limit, NUL characters (which the database
     cannot store) and integers in the URL that exceed 64 bits.
     """
+    request.max_content_length = _get_size_limit()  # First, because an error page may read the form.
     settings = current_settings()
     if request.endpoint not in PROBE_ENDPOINTS and _get_host_name() not in settings.hosts:
         if request.method in SAFE_METHODS:
@@ -217,14 +219,36 @@ def reject_malformed_request() -> None:
         raise PortalError(msg("This portal is available only at %(address)s.", address=settings.base_url))
     if any(isinstance(value, int) and abs(value) >> 63 for value in (request.view_args or {}).values()):
         raise NotFound
-    view = current_app.view_functions.get(request.endpoint or "")
-    if (max_bytes := getattr(view, "most_bytes", None)) is not None:
-        request.max_content_length = max_bytes
     texts = [request.path, *request.args, *(text for values in request.args.listvalues() for text in values)]
     if request.method not in SAFE_METHODS and not any("\x00" in text for text in texts):
         texts += [*request.form, *(text for values in request.form.listvalues() for text in values)]
     if any("\x00" in text for text in texts):
         raise BadRequest
+
+
+def _get_size_limit() -> int | None:
+    """Return the limit for the request's body in bytes, or None for the application's default."""
+    endpoint = request.endpoint or ""
+    if get_endpoint_access(endpoint) != PUBLIC and not _may_be_from_user():
+        return _MAX_PUBLIC_BYTES
+    return getattr(current_app.view_functions.get(endpoint), "most_bytes", None)
+
+
+def _may_be_from_user() -> bool:
+    """Return True if the request has a session, live or ended, or comes from one of the portal's pages.
+
+    Only the origin identifies a long draft from a browser that has dropped its cookie. A script can forge
+    that header, so the result must never grant access.
+    """
+    return bool(code_sessions.list_tokens()) or (
+        request.endpoint is not None and request.origin == f"{request.scheme}://{request.host}"
+    )
+
+
+def may_show_input() -> bool:
+    """Return True if an error page may repeat the submitted form: a user's, or a small public one."""
+    is_small = 0 < (request.content_length or 0) <= _MAX_PUBLIC_BYTES
+    return (is_small and get_endpoint_access(request.endpoint or "") == PUBLIC) or _may_be_from_user()
 
 
 def _redirect_to_base_url(base_url: str) -> None:

@@ -29,6 +29,7 @@ from portal.core.errors import (
 from portal.core.i18n.messages import LANGUAGES, SOURCE_LANGUAGE, LazyMessage, msg
 from portal.lib.storage.backend import StorageUnavailableError
 from portal.web import security_log
+from portal.web.access import may_show_input
 from portal.web.context import current_language, current_request_id
 from portal.web.form_recovery import capture_form
 
@@ -175,7 +176,7 @@ def _render_error(
         message=text,
         problems=problems,
         request_id=current_request_id(),
-        saved_form=capture_form(),
+        saved_form=capture_form() if may_show_input() else None,
     )
     return page, status
 
@@ -190,7 +191,7 @@ def render_fallback_page(heading: LazyMessage, message: LazyMessage) -> str:
     """Render an error page, including the user's input, without using the database."""
     page_language, form = (
         g.get("language") or request.accept_languages.best_match(LANGUAGES) or SOURCE_LANGUAGE,
-        capture_form(),
+        capture_form() if may_show_input() else None,
     )
     return current_app.jinja_env.get_template("bare.html").render(
         page_language=page_language,

@@ -1,11 +1,13 @@
 """Forms submitted after a seat change or session expiry never act for the wrong member or lose input."""
 
 import html
+import io
 import re
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
+import time_machine
 from sqlalchemy import update
 
 from portal import db
@@ -241,6 +243,47 @@ def test_expired_csrf_token_page_shows_submitted_input(browser, person):
     assert response.status_code == 400
     panel = response.text.partition("Your input")[2].partition("</section>")[0]
     assert re.findall("<dt>(.*?)</dt><dd>(.*?)</dd>", panel) == [("You typed", "Kumo Toys")]
+
+
+@pytest.mark.parametrize(
+    ("path", "headers", "status"),
+    [
+        ("/members/new", {}, 413),
+        ("/members/new", {"Origin": "https://other.example"}, 413),
+        ("/members/new", {"Host": "other.example"}, 400),
+        ("/unknown", {"Origin": "http://localhost"}, 413),
+    ],
+)
+def test_anonymous_form_is_limited_and_not_shown_again(app, path, headers, status):
+    client = app.test_client()
+    for count in (1, 30_000):
+        response = client.post(path, data={"name_en": "Kumo Toys " * count}, headers=headers)
+        assert "Kumo Toys" not in response.text
+    assert response.status_code == status
+
+
+def test_large_public_form_from_elsewhere_is_not_shown_again(app):
+    response = app.test_client().post("/sign-in", data={"email": "Kumo Toys " * 30_000})
+    assert (response.status_code, "Kumo Toys" in response.text) == (400, False)
+
+
+@pytest.mark.parametrize("has_file", [False, True])
+@pytest.mark.parametrize("has_cookie", [False, True])
+def test_long_form_survives_the_end_of_its_session(app, browser, person, has_cookie, has_file):
+    browser.sign_in(EMAIL, PASSWORD)
+    data = {"csrf_token": browser.token("/account"), "name_en": "Kumo Toys " * 30_000}
+    if has_file:
+        data["file"] = (io.BytesIO(bytes(9 << 20)), "letter.pdf")
+    with time_machine.travel(datetime.now(UTC) + timedelta(days=20)):
+        if has_cookie:
+            response = browser.client.post("/members/new", data=data)
+        else:
+            response = app.test_client().post(
+                "/members/new", data=data, headers={"Origin": "http://localhost"}
+            )
+    response.request.input_stream.close()  # The test client spools a large body to a file.
+    assert response.text.count("Kumo Toys") == 30_000
+    assert ("Select them again" in response.text) == has_file
 
 
 # --- Language of error pages ---------------------------------------------------------------------
