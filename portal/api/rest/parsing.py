@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
+from itertools import islice
 from typing import Final, TypeVar
 
 from pydantic import TypeAdapter, ValidationError
@@ -44,8 +45,8 @@ def parse_request_body(shape: type[ModelT], data: bytes) -> ModelT:
         model = shape.model_validate_json(data, strict=True)
     except ValidationError as error:
         raise _convert_error(error) from None
-    if problems := list(_find_invalid_values(model.model_dump(), ())):
-        raise PortalValidationError(problems[:_MAX_ERRORS])
+    if problems := list(islice(_find_invalid_values(model.model_dump(), ()), _MAX_ERRORS)):
+        raise PortalValidationError(problems)
     return model
 
 
@@ -79,6 +80,9 @@ def describe_schema_violation(rule: str) -> LazyMessage:
 
 
 def _convert_error(error: ValidationError) -> MalformedRequestError:
+    # Only unknown fields can be this many, and Pydantic describes either all errors or none.
+    if error.error_count() > 100 * _MAX_ERRORS:
+        return MalformedRequestError([FieldError("", _ERROR_MESSAGES["extra_forbidden"])])
     errors = error.errors(include_input=False)[:_MAX_ERRORS]
     return MalformedRequestError(
         FieldError(".".join(map(str, details["loc"])), _describe_error(details)) for details in errors

@@ -10,7 +10,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Annotated, Any, ClassVar, Final, Generic, Self, TypeVar
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, GetCoreSchemaHandler, WithJsonSchema
+from pydantic_core import CoreSchema
 
 from portal.core.digest import digest_bytes
 from portal.core.errors import FieldError, PortalError, ValidationError
@@ -71,6 +72,23 @@ class RequestModel(BaseModel):
     """Base class of requests. Unknown fields are rejected, so that a misspelled name cannot lose data."""
 
     model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
+
+    @classmethod
+    def __get_pydantic_core_schema__(
+        cls, source: type[BaseModel], handler: GetCoreSchemaHandler, /
+    ) -> CoreSchema:
+        """Stop validating each list and map at its first invalid item, because every error takes memory."""
+        schema = handler(source)
+        _set_fail_fast(handler.resolve_ref_schema(schema))
+        return schema
+
+
+def _set_fail_fast(node: object) -> None:
+    if isinstance(node, dict) and node.get("type") in ("list", "dict"):
+        node["fail_fast"] = True
+    if isinstance(node, dict | list):
+        for child in node.values() if isinstance(node, dict) else node:
+            _set_fail_fast(child)
 
 
 def _require_every_field(schema: dict[str, Any]) -> None:
