@@ -34,7 +34,7 @@ _ERROR_MESSAGES: Final[dict[str, LazyMessage]] = {
     "empty": msg("The workbook is empty."),
     "no-sheet": msg("The sheet “%(name)s” is missing or empty. Available sheets: %(names)s."),
     "memory": msg("The workbook is too large to read. Split it or save it as CSV."),
-    "time": msg("The workbook took too long to read. Split it or save it as CSV."),
+    "time": msg("The server is busy and could not read the workbook in time. Try again in a few minutes."),
     "inflates": msg("The uncompressed workbook is larger than %(most)s MB. Split it or save it as CSV."),
     "rows": msg("The sheet has data below row %(most)s. Delete that data or split the list."),
     "columns": msg("The sheet has data beyond column %(most)s. Delete the extra columns and try again."),
@@ -96,7 +96,7 @@ def read_workbook(data: bytes, sheet: str = "") -> Table:
             env={},
             check=False,
         )
-    except subprocess.TimeoutExpired as error:
+    except subprocess.TimeoutExpired as error:  # On an idle server, the CPU limit is reached first.
         raise ReadError(_ERROR_MESSAGES["time"]) from error
     if child.returncode == 3:
         raise _to_read_error(json.loads(child.stdout.rpartition(b"\n")[2]))

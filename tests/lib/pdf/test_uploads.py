@@ -301,7 +301,7 @@ def test_unusable_file_is_rejected(build, message):
 @pytest.mark.variation
 @pytest.mark.parametrize(
     ("limit", "message"),
-    [("_MAX_CHARACTERS", "too much text"), ("_CPU_SECONDS", "too complex"), ("_TIMEOUT", "too complex")],
+    [("_MAX_CHARACTERS", "too much text"), ("_CPU_SECONDS", "too complex"), ("_TIMEOUT", "busy.*Try again")],
 )
 def test_file_over_a_processing_limit_is_rejected(monkeypatch, limit, message):
     monkeypatch.setattr(service, limit, 0)

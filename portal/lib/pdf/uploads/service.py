@@ -31,11 +31,12 @@ _ERROR_MESSAGES: Final = {
     "xfa": msg("This PDF is a dynamic form that few viewers can show. Print it to a new PDF and try again."),
     "damaged": msg("The file is damaged or is not a PDF. Save it as a new PDF and try again."),
     "complex": msg("The PDF is too complex to process. Save a smaller or simpler copy and try again."),
+    "busy": msg("The server is busy and could not read the PDF in time. Try again in a few minutes."),
 }
 
 
 class UnusablePdfError(PortalError):
-    """The file is unreadable or exceeds a limit."""
+    """The file is unreadable or exceeds a limit, or the server was too busy to read it."""
 
     status = 422
     code = "unreadable-file"
@@ -99,10 +100,11 @@ def _call_sandbox(operation: str, data: bytes, **options: Any) -> Any:
     command = [sys.executable, "-m", "portal.lib.pdf.uploads.sandbox", request]
     try:
         output = io.BytesIO(run_sandbox(command, data, _TIMEOUT))
-    except subprocess.SubprocessError as error:
+    except subprocess.TimeoutExpired as error:  # On an idle server, the CPU limit is reached first.
+        raise UnusablePdfError(_ERROR_MESSAGES["busy"]) from error
+    except subprocess.CalledProcessError as error:
         # Status 1 is an uncaught exception in a parser. Anything else is the effect of a limit.
-        is_damaged = isinstance(error, subprocess.CalledProcessError) and error.returncode == 1
-        raise UnusablePdfError(_ERROR_MESSAGES["damaged" if is_damaged else "complex"]) from error
+        raise UnusablePdfError(_ERROR_MESSAGES["damaged" if error.returncode == 1 else "complex"]) from error
     response = json.loads(output.readline())
     if "error" in response:
         raise UnusablePdfError(_ERROR_MESSAGES[response["error"]])
