@@ -18,7 +18,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.api import openapi
-from portal.api.auth.tokens import ApiCaller, authenticate_token
+from portal.api.auth.tokens import ApiCaller, authenticate_token, resolve_caller
 from portal.api.models import TokenKind
 from portal.api.rest import idempotency, parsing
 from portal.api.rest.operations import API_PREFIX, IDEMPOTENCY_KEY_PATTERN, TOKEN_PATH, Operation
@@ -89,6 +89,8 @@ def _handle_operation(operation: Operation, path_args: dict[str, str]) -> Respon
         **_parse_arguments(operation),
     )
     if operation.prepare:
+        if key and (stored := db.fetch(idempotency.find_response, key)) is not None:
+            return _build_json_response(operation, stored, is_replay=True)
         use_case = partial(use_case, prepared=operation.prepare(act, use_case.keywords["body"]))
     if caller and operation.writes:
         return _run_write(operation, caller, key, use_case)
@@ -99,11 +101,13 @@ def _handle_operation(operation: Operation, path_args: dict[str, str]) -> Respon
     return _build_json_response(operation, serialize_response(result))
 
 
-def _authenticate_caller(operation: Operation) -> ApiCaller:
+def _get_bearer_token() -> str:
     scheme, _, secret = request.headers.get("Authorization", "").partition(" ")
-    caller = authenticate_token(
-        current_actor(), secret.strip() if scheme.lower() == "bearer" else "", TokenKind.bearer
-    )
+    return secret.strip() if scheme.lower() == "bearer" else ""
+
+
+def _authenticate_caller(operation: Operation) -> ApiCaller:
+    caller = authenticate_token(current_actor(), _get_bearer_token(), TokenKind.bearer)
     if operation.scope not in caller.scopes:
         raise InsufficientScopeError(
             msg("A token with the %(scope)s scope is required.", scope=operation.scope)
@@ -154,6 +158,8 @@ def _run_write(
     """Run the action, log which token was used and store the response, in one transaction."""
 
     def execute(session: Session, act: Actor) -> str:
+        if operation.prepare:  # The token or a role may have been revoked in the meantime.
+            act = resolve_caller(session, act, secret=_get_bearer_token()).act
         result = use_case(session, act)
         log.append(session, act, "api:token:used", caller.token_id, {"operation": operation.name})
         return "" if result is None else serialize_response(result)
@@ -173,14 +179,13 @@ def _run_write(
         if operation.edits:  # The resource changed between the If-Match check and the service's lock.
             raise PreconditionFailedError from error
         raise
-    response = _build_json_response(operation, text)
+    return _build_json_response(operation, text, is_replay=is_replay)
+
+
+def _build_json_response(operation: Operation, text: str, *, is_replay: bool = False) -> Response:
+    response = Response(text, operation.status, mimetype="application/json")
     if is_replay:
         response.headers["Idempotent-Replayed"] = "true"
-    return response
-
-
-def _build_json_response(operation: Operation, text: str) -> Response:
-    response = Response(text, operation.status, mimetype="application/json")
     if text:
         response.set_etag(tag := compute_etag(text))
         if operation.method == "GET" and request.if_none_match.contains_weak(tag):

@@ -1,16 +1,26 @@
 """The members import takes the same choices, and gives the same report, as the preview page."""
 
 import base64
+from unittest import mock
 
 import pytest
 
 from portal import db
+from portal.api.auth.tokens import revoke_token
+from portal.api.v1 import members as operations
+from portal.core.errors import Forbidden
 from portal.core.permissions import Role
+from portal.db.sessions import ReadOnlySession
+from portal.members import service as members
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.service import choose_signer
+from portal.members.registry.importer import save_import_columns
+from tests.api import scenario
+from tests.bench.query_counter import count_queries
 from tests.conftest import make_actor
 
 DIFFERENCE = "/api/v1/registry/difference"
+IMPORT = "/api/v1/registry/import"
 TABLE = "Roster,,\nName,Country,Notes\nWren Books,Albion,Kestrel Films\n"
 FILE = {"name": "roster.csv", "content": base64.b64encode(TABLE.encode()).decode()}
 
@@ -135,3 +145,66 @@ def test_update_keeps_an_omitted_contact_and_removes_a_blank_one(api, fields, ex
     body = {"names": {"en": "Otter Ltd"}, "weight": 3, **fields}
     member = api.put(url, json=body, headers={"If-Match": api.get(url).headers["ETag"]}).json
     assert (member["weight"], member["contact_email"], member["signer_email"]) == (3, expected, expected)
+
+
+def preview_body(api, text="Company,Email\nOtter Ltd,ida@otter.example"):
+    return as_body(text) | {"digest": api.post(DIFFERENCE, json=as_body(text)).json["digest"]}
+
+
+def run_before_writing(monkeypatch, action):
+    """Call *action* once, between the next request's planning and its write transaction."""
+    run = db.run
+
+    def interrupt(use_case, *args, **options):
+        if use_case.__name__ == "import_registry":
+            monkeypatch.setattr(db, "run", run)
+            action()
+        return run(use_case, *args, **options)
+
+    monkeypatch.setattr(db, "run", interrupt)
+
+
+def test_import_is_planned_outside_the_write_transaction_and_not_for_a_retry(api):
+    body, headers = preview_body(api), {"Idempotency-Key": "1"}
+    with mock.patch.object(members, "plan_import", wraps=members.plan_import) as plan:
+        first, retry = (api.post(IMPORT, json=body, headers=headers) for _ in range(2))
+    assert (retry.json, retry.headers["Idempotent-Replayed"]) == (first.json, "true")
+    assert [isinstance(call.args[0], ReadOnlySession) for call in plan.call_args_list] == [True]
+
+
+def test_new_members_are_written_in_one_batch(api):
+    body = preview_body(api, "Code,Company\n" + "".join(f"w{n},Wharf {n} Ltd\n" for n in range(100)))
+    with count_queries() as counts:
+        assert len(api.post(IMPORT, json=body).json["members"]) == 100
+    assert counts.statements < 100
+
+
+@pytest.mark.parametrize(("name", "status"), [("Otter Ltd", 409), ("Wren Ltd", 200)])
+def test_member_added_during_planning_fails_the_import_only_if_it_is_in_the_file(
+    api, monkeypatch, name, status
+):
+    body, staff = preview_body(api), make_actor(Role.case_manager)
+    run_before_writing(monkeypatch, lambda: db.run(members.import_members, staff, data=f"Company\n{name}"))
+    assert api.post(IMPORT, json=body).status_code == status
+
+
+def test_columns_saved_during_planning_fail_the_import(api, monkeypatch):
+    body, staff = preview_body(api), make_actor(Role.case_manager)
+    choice = {"columns": {"Email": None}, "header": ("Company", "Email")}
+    run_before_writing(monkeypatch, lambda: db.run(save_import_columns, staff, **choice))
+    assert api.post(IMPORT, json=body).status_code == 409
+
+
+def test_token_revoked_during_planning_cannot_import(portal, monkeypatch):
+    owner = scenario.create_user()
+    token = scenario.token(owner)
+    api = scenario.create_api_client(portal, token.secret)
+    body = preview_body(api)
+    run_before_writing(monkeypatch, lambda: db.run(revoke_token, owner, token_id=token.id))
+    assert api.post(IMPORT, json=body).status_code == 401
+
+
+def test_file_is_not_read_without_the_permission_to_import(portal):
+    body = operations.RegistryImport(file={"name": "m.csv", "content": "not base64"}, digest="")
+    with pytest.raises(Forbidden):
+        operations._prepare_import(make_actor(Role.viewer), body)

@@ -41,16 +41,21 @@ def run_idempotently(
     """
     # Serialize concurrent retries, so that the second gets the stored response instead of a conflict.
     db.acquire_advisory_lock(session, f"api:{key.token_id}:{key.text}")
-    stored = session.get(IdempotentResponse, (key.token_id, key.text))
-    if stored is None:
-        response = do()
-        session.add(
-            IdempotentResponse(
-                token_id=key.token_id, key=key.text, request=key.request, answer=response, at=act.at
-            )
+    if (stored := find_response(session, key)) is not None:
+        return stored, True
+    response = do()
+    session.add(
+        IdempotentResponse(
+            token_id=key.token_id, key=key.text, request=key.request, answer=response, at=act.at
         )
-        return response, False
-    if stored.request != key.request:
+    )
+    return response, False
+
+
+def find_response(session: Session, key: IdempotencyKey) -> str | None:
+    """Return the key's stored response, if any. Raises `ValidationError` if it is for a different request."""
+    stored = session.get(IdempotentResponse, (key.token_id, key.text))
+    if stored and stored.request != key.request:
         raise ValidationError(
             [
                 FieldError(
@@ -59,7 +64,7 @@ def run_idempotently(
                 )
             ]
         )
-    return stored.answer, True
+    return stored.answer if stored else None
 
 
 def has_expired_responses(session: Session, act: Actor) -> bool:

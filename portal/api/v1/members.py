@@ -3,12 +3,13 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import astuple, replace
 from datetime import date, datetime
-from typing import Annotated, Literal
+from typing import Annotated, Literal, NamedTuple
 
 from pydantic import Field
 from pydantic.json_schema import SkipJsonSchema
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.api.rest.operations import OperationGroup
 from portal.api.rest.schemas import (
     ACCEPT_WHOLE_FLOAT,
@@ -33,6 +34,8 @@ from portal.members.people.service import clean_person, replace_colleagues
 from portal.members.people.signers import get_company_signers
 from portal.members.registry import importer
 from portal.members.registry.membership import set_has_left
+from portal.members.registry.review import read_registry_state
+from portal.members.registry.saved_columns import get_saved_columns
 from portal.members.registry.updates import update_member
 
 api = OperationGroup("members", msg("Members and users"))
@@ -299,6 +302,25 @@ def _plan_import(session: Session, act: Actor, body: RegistryFile) -> members.Im
     return members.plan_import(session, act, data=body.file.read(), choices=choices)
 
 
+class _PreparedImport(NamedTuple):
+    """A plan, which holds for as long as `_read_import_state` returns ``state``."""
+
+    state: object
+    plan: members.ImportPlan
+
+
+def _read_import_state(session: Session, act: Actor) -> object:
+    return read_registry_state(session, act), get_saved_columns(session, members.MEMBERS_SCHEMA.name)
+
+
+def _prepare_import(act: Actor, body: RegistryImport) -> _PreparedImport:
+    """Plan without the write lock. A stale plan is rejected later, since the request may prove a retry."""
+    state = db.read(_read_import_state, act)  # First, so that a change during the planning also shows.
+    plan = db.read(_plan_import, act, body)
+    _ = plan.digest  # Cache it before the transaction starts.
+    return _PreparedImport(state, plan)
+
+
 def _serialize_line(
     line: importer.ImportLine, colleagues: Mapping[str, Sequence[CompanyPerson]]
 ) -> ImportLine:
@@ -394,10 +416,15 @@ def compare_registry(session: Session, act: Actor, body: RegistryFile) -> Differ
     )
 
 
-@api.route("POST /registry/import", WRITE, msg("Import members"), most_bytes=6 << 20)
-def import_registry(session: Session, act: Actor, body: RegistryImport) -> Imported:
+@api.route("POST /registry/import", WRITE, msg("Import members"), most_bytes=6 << 20, prepare=_prepare_import)
+def import_registry(
+    session: Session, act: Actor, body: RegistryImport, prepared: _PreparedImport | None = None
+) -> Imported:
     """Import all rows or none. Returns 409 if the changes differ from the preview identified by `digest`."""
-    plan = _plan_import(session, act, body)
+    if prepared and prepared.state == _read_import_state(session, act):
+        plan = prepared.plan
+    else:  # A change to a member that is not in the file must not fail the import.
+        plan = _plan_import(session, act, body)
     imported = members.apply_import(session, act, plan=plan, shown=body.digest)
     return Imported(
         members=_serialize_members(session, imported),

@@ -8,8 +8,10 @@ Neither does an invalid cell or a placeholder replace a stored value.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import astuple, dataclass, field, replace
+from functools import cached_property
+from itertools import groupby
 
 from sqlalchemy.orm import Session
 
@@ -76,7 +78,7 @@ class ImportPlan:
     ignored: tuple[str, ...]
     report: ImportReport = field(default_factory=ImportReport)
 
-    @property
+    @cached_property
     def digest(self) -> str:
         """A digest of each row and the entry it would replace."""
         return digest_of(
@@ -282,20 +284,33 @@ def import_members(
 def apply_import(
     session: Session, act: Actor, *, plan: ImportPlan, shown: str | None
 ) -> tuple[MemberView, ...]:
-    """Apply a plan that was made in the same transaction. See `import_members`."""
+    """Apply a plan that was made from the registry as it is now. See `import_members`."""
     require_permission(act, Permission.member_import)
     if plan.problems:
         raise ValidationError(plan.problems)
     if (shown or any(line.outcome == "changed" for line in plan.lines)) and shown != plan.digest:
         raise StaleDataError(msg("The member list has changed since the preview. Preview the import again."))
-    return tuple(_apply_line(session, act, line) for line in plan.lines if line.outcome != "same")
+    imported: list[MemberView] = []
+    lines = (line for line in plan.lines if line.outcome != "same")
+    for member, group in groupby(lines, key=lambda line: line.member):  # Consecutive new members are a batch.
+        if member:
+            imported += (_apply_line(session, act, line, member) for line in group)
+        else:
+            imported += _add_members(session, act, list(group))
+    return tuple(imported)
 
 
-def _apply_line(session: Session, act: Actor, line: ImportLine) -> MemberView:
+def _add_members(session: Session, act: Actor, lines: Sequence[ImportLine]) -> list[MemberView]:
+    """Store new members, whose rows and identifiers the plan has checked."""
+    require_permission(act, Permission.member_edit)
+    added = map(registry.member_view, registry.insert_members(session, act, (line.row for line in lines)))
+    return [_apply_line(session, act, line, member) for line, member in zip(lines, added, strict=True)]
+
+
+def _apply_line(session: Session, act: Actor, line: ImportLine, member: MemberView) -> MemberView:
     row = line.row
-    if line.member and line.changes:
-        return update_member(session, act, line.member, row, colleagues=line.colleagues or None)
-    member = line.member or registry.create_member(session, act, row=row, require_reading=False)
+    if line.changes:
+        return update_member(session, act, member, row, colleagues=line.colleagues or None)
     if line.colleagues:
         replace_colleagues(
             session, act, member_id=member.id, people=line.colleagues, contact_email=row.contact_email
