@@ -27,6 +27,7 @@ PARTS = (
     "pages",
     "sending",
     "member_import",
+    "api_import",
     "rehearsal",
     "letters",
     "finished_pdf",

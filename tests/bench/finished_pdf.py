@@ -45,16 +45,17 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
         run = partial(_time_letter, issuer)
         run(typed.pop())  # Load the modules and fonts.
         run(short.pop())
-        for note, path in (("text", long.pop()), (f"a scan of {scan.stat().st_size >> 20} MiB", scan)):
-            yield Row(Goal.pdf_memory, Attempts([_measure_memory(partial(run, path))], "MB"), 512, note=note)
+        scan_note = f"a file of {scan.stat().st_size >> 20} MiB"
+        for goal, path, note in ((Goal.pdf_memory, long.pop(), ""), (Goal.scan_memory, scan, scan_note)):
+            yield Row(goal, Attempts([_measure_memory(partial(run, path))], "MB"), 512, note=note)
         turns = [list(map(run, paths)) for paths in zip(typed, short, long, strict=True)]
         typed_times, short_times, long_times = (
             {step: Attempts([seconds[step] for seconds in runs]) for step in runs[0]}
             for runs in zip(*turns, strict=True)
         )
         yield Row(Goal.pdf_issue, short_times["issue"], 1.5, "the same text, typed", typed_times["issue"])
-        for step, attempts in long_times.items():
-            yield Row(Goal.long_pdf, attempts, 10, f"{few} pages", short_times[step], note=step)
+        for goal, step in ((Goal.long_pdf_upload, "upload"), (Goal.long_pdf_issue, "issue")):
+            yield Row(goal, long_times[step], 10, f"{few} pages", short_times[step])
         yield Row(Goal.pdf_pictures, Attempts([_weigh_pictures(issuer, two_pages)], "KB"), 600)
 
 

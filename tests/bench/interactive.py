@@ -19,6 +19,12 @@ from tests.bench.release import MAX_RATIO, MISSING, RELEASE, compile_sources, un
 SCRIPT = Path(__file__).with_name("interactive_worker.py")
 LARGE = Size(2_000, 20_000)
 """Enough works for every member to have one. A million would take a quarter of an hour to submit."""
+_OTHER_MEASURES = {
+    (Goal.letter_list, "statements"): Goal.letter_list_statements,
+    (Goal.status, "KB"): Goal.status_size,
+    (Goal.large_status, "KB"): Goal.large_status_size,
+}
+"""The row for each of a page's measures other than time."""
 
 
 class _Worker:
@@ -66,7 +72,12 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:
         released = unpack_release(temporary)
         builders = {
             goal: _Worker(
-                stack, released, "status", folder / f"status-{size.members}", size.members, size.works
+                stack,
+                released,
+                "status",
+                folder / f"status-{RELEASE}-{size.members}",
+                size.members,
+                size.works,
             )
             for goal, size in sizes.items()
             if released
@@ -96,9 +107,9 @@ def _compare(
 ) -> Iterator[Row]:
     """Yield a row for each unit in *limits*, which bound the ratio of the first worker to the second."""
     runs = [[worker.measure() for worker in pair] for _ in range(times)]
-    for number, (unit, limit) in enumerate(limits.items()):
+    for unit, limit in limits.items():
         ours, theirs = (Attempts([run[unit] for run in side], unit) for side in zip(*runs, strict=True))
-        yield Row(goal, ours, limit, "" if number else against, theirs)
+        yield Row(goal if unit == "s" else _OTHER_MEASURES[goal, unit], ours, limit, against, theirs)
 
 
 def _measure_help(times: int) -> Row:

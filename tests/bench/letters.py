@@ -28,6 +28,7 @@ from portal.lib.pdf.pagination import PageBreak, TextBlock
 from portal.lib.pdf.text.font_files import FONTS_DIR
 from tests.bench import letters_subprocess
 from tests.bench.measurement import Attempts, Goal, Row, time_interleaved
+from tests.bench.release import RELEASE_LAYOUT
 from tests.letters.specimens import make_specimen_members
 from tests.lib.pdf.examples import make_projection, make_schedule_csv
 
@@ -43,15 +44,15 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
 
 
 def _measure_layout(*, trial: bool) -> Row:
-    """Render one letter with a schedule in the current layout and in the one before it."""
+    """Render one letter with a schedule in the current layout and in the previous release's."""
     record, schedule = example(4 if trial else 500)
     current, previous = time_interleaved(
         lambda: letters_subprocess.render_new_letter(record, schedule),
-        lambda: letters_subprocess.render_new_letter(record | {"layout": LAYOUT - 1}, schedule),
+        lambda: letters_subprocess.render_new_letter(record | {"layout": RELEASE_LAYOUT}, schedule),
         times=1 if trial else 31,
         warm=not trial,
     )
-    return Row(Goal.layout, current, 1.05, f"layout {LAYOUT - 1}", previous)
+    return Row(Goal.layout, current, 1.05, f"layout {RELEASE_LAYOUT}", previous)
 
 
 def _measure_short_letter(folder: Path, *, trial: bool) -> Row:

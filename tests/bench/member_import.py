@@ -10,7 +10,7 @@ from pathlib import Path
 
 from portal.config import ROOT
 from tests.bench.measurement import Attempts, Goal, Row, Unmeasured
-from tests.bench.release import MISSING, RELEASE, unpack_release
+from tests.bench.release import MAX_RATIO, MISSING, RELEASE, unpack_release
 
 SCRIPT = Path(__file__).with_name("member_import_worker.py")
 
@@ -20,21 +20,22 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:
     few, many, times = (2, 20, 1) if trial else (200, 2_000, 3)
     released = unpack_release(folder)
     cases = [(ROOT, many), (ROOT, few), *([(released, many)] if released else [])]
-    runs = [[_run_import(folder, *case) for case in cases] for _ in range(times)]
+    runs = [[run_import(folder, "pages", *case) for case in cases] for _ in range(times)]
 
     def collect(case: int, key: str, unit: str = "s") -> Attempts:
         return Attempts([run[case][key] for run in runs], unit)
 
     yield Row(Goal.member_import, collect(0, "total"), 12, f"{few} companies", collect(1, "total"))
     if released:
-        yield Row(Goal.import_transaction, collect(0, "writing"), 0.25, RELEASE, collect(2, "writing"))
+        yield Row(Goal.import_transaction, collect(0, "writing"), MAX_RATIO, RELEASE, collect(2, "writing"))
     else:
         yield Unmeasured(Goal.import_transaction, MISSING)
     yield Row(Goal.import_preview, collect(0, "preview", "KB"), 300)
 
 
-def _run_import(folder: Path, source: Path, count: int) -> dict[str, float]:
+def run_import(folder: Path, interface: str, source: Path, count: int) -> dict[str, float]:
+    """Import through the ``pages`` or the ``api`` with the code in *source*, and return the measurements."""
     with tempfile.TemporaryDirectory(dir=folder) as data:
-        command = [sys.executable, "-P", SCRIPT, data, str(count)]
+        command = [sys.executable, "-P", SCRIPT, interface, data, str(count)]
         environment = os.environ | {"PYTHONPATH": str(source)}
         return json.loads(subprocess.check_output(command, cwd=source, env=environment))

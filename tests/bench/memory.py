@@ -28,7 +28,7 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
             )
     resident, private = sizes
     yield Row(Goal.memory, Attempts([resident], "MB"), None, note=f"after loading {loads:,} pages and files")
-    yield Row(Goal.memory, Attempts([private], "MB"), None, note="of which private")
+    yield Row(Goal.private_memory, Attempts([private], "MB"), None)
 
 
 def _crawl_site(portal: Site, languages: tuple[str, ...], limit: int) -> int:

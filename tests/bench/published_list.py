@@ -118,7 +118,7 @@ def _measure_videos(folder: Path, works: int, times: int) -> Iterator[Row]:
     assert portal.count_matches() == {True: times * works // 10}
     ours, theirs, peaks = zip(*runs, strict=True)
     yield Row(Goal.video_list, Attempts(ours), 2, "a bare DuckDB join", Attempts(theirs))
-    yield Row(Goal.video_list, Attempts(peaks, "MB"), 1_000)
+    yield Row(Goal.video_list_memory, Attempts(peaks, "MB"), 1_000)
 
 
 def _write_files(folder: Path, texts: Iterable[str]) -> None:

@@ -78,10 +78,9 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     seconds, memory = run_rehearsal(large)
     baseline += [run_rehearsal(small) for _ in range(1 if trial else 2)]
     small_seconds, small_memory = map(median, zip(*baseline, strict=True))
-    yield Row(
-        Goal.rehearsal, Attempts([seconds]), 8, f"{len(sizes)} generated members", Attempts([small_seconds])
-    )
-    yield Row(Goal.rehearsal, Attempts([memory], "MB"), 2, "", Attempts([small_memory], "MB"))
+    against = f"{len(sizes)} generated members"
+    yield Row(Goal.rehearsal, Attempts([seconds]), 8, against, Attempts([small_seconds]))
+    yield Row(Goal.rehearsal_memory, Attempts([memory], "MB"), 2, against, Attempts([small_memory], "MB"))
 
 
 def run_rehearsal(inputs: Path, source: Path = ROOT) -> tuple[float, float]:

@@ -17,21 +17,18 @@ PACKAGES = ("flask", "sqlalchemy", "psycopg", "gunicorn", "reportlab", "typst", 
 HEAD = "| Work | Measured | Against | Ratio | Goal | Result |\n|---|---|---|---|---|---|"
 FIGURES_HEAD = "| Work | Measured | Compared with | Ratio |\n|---|---|---|---|"
 MISSED = "missed"
-PAGE_GOALS = tuple(goal for goal in Goal if goal not in {Goal.status, Goal.large_status, Goal.layout})
+_ONLY_PRINTED = {Goal.status, Goal.status_size, Goal.large_status, Goal.large_status_size, Goal.layout}
+PAGE_GOALS = tuple(goal for goal in Goal if goal not in _ONLY_PRINTED)
 """The rows of the manual. The others repeat one of its figures to compare releases or layouts."""
 
 
 def format_rows(results: Sequence[Result]) -> dict[str, str]:
-    """Return the table's lines by their first cell. Measurements of the same work share a line."""
+    """Return the table's lines by their first cell, which must be unique."""
+    rows = [result for result in results if not isinstance(result, str)]
     lines = {
-        str(result.work): _format_unmeasured(result) for result in results if isinstance(result, Unmeasured)
+        str(row.work): _format_row(row) if isinstance(row, Row) else _format_unmeasured(row) for row in rows
     }
-    rows = [result for result in results if isinstance(result, Row)]
-    for work in dict.fromkeys(str(row.work) for row in rows):
-        group = [row for row in rows if row.work == work]
-        cells = ["; ".join(filter(None, column)) for column in zip(*map(_format_cells, group), strict=True)]
-        result = "met" if all(row.is_met for row in group) else MISSED
-        lines[work] = format_line([work, *cells, result if cells[-1] else ""])
+    assert len(lines) == len(rows), "each measure needs its own row"
     return lines
 
 
@@ -46,15 +43,12 @@ def format_report(results: Sequence[Result]) -> str:
     return "\n\n".join(blocks)
 
 
-def _format_figures(rows: Sequence[Row]) -> str:
-    """Return one work's line for the manual: medians, and ratios to anything but an earlier release."""
-    work, against = rows[0].work, rows[0].against
-    measured = "; ".join(
-        ": ".join(filter(None, (row.note, str(Attempts([row.ours.middle], row.ours.unit))))) for row in rows
-    )
-    if against == RELEASE:
-        return format_line([work, measured, "", ""])
-    return format_line([work, measured, against, "; ".join(str(row.result) for row in rows if row.theirs)])
+def _format_figures(row: Row) -> str:
+    """Return a line for the manual: the median, and the ratio to anything but an earlier release."""
+    measured = ": ".join(filter(None, (row.note, str(Attempts([row.ours.middle], row.ours.unit)))))
+    if row.theirs is None or row.against == RELEASE:
+        return format_line([row.work, measured, "", ""])
+    return format_line([row.work, measured, row.against, row.result])
 
 
 def format_line(cells: Iterable[object]) -> str:
@@ -62,13 +56,16 @@ def format_line(cells: Iterable[object]) -> str:
     return f"| {' | '.join(map(str, cells))} |"
 
 
-def _format_cells(row: Row) -> tuple[str, str, str, str]:
-    return (
+def _format_row(row: Row) -> str:
+    cells = (
+        row.work,
         f"{row.note}: {row.ours}" if row.note else str(row.ours),
         ": ".join(filter(None, (row.against, str(row.theirs)))) if row.theirs else "",
         str(row.result) if row.theirs else "",
         "" if row.goal is None else f"{'≥' if row.at_least else '≤'} {Attempts([row.goal], row.result.unit)}",
+        "" if row.goal is None else "met" if row.is_met else MISSED,
     )
+    return format_line(cells)
 
 
 def _format_unmeasured(result: Unmeasured) -> str:
@@ -96,10 +93,7 @@ def merge_results(page: str, results: Sequence[Result]) -> str:
     """Return *page* with these results in place of the earlier ones. Unmeasured goals keep their lines."""
     if all(isinstance(result, Unmeasured) for result in results):
         return page
-    lines = _read_lines(page)
-    for goal in PAGE_GOALS:
-        if rows := [result for result in results if isinstance(result, Row) and result.work == goal]:
-            lines[goal] = _format_figures(rows)
+    lines = _read_lines(page) | {row.work: _format_figures(row) for row in results if isinstance(row, Row)}
     body = [lines.get(goal) or format_line([goal, "not measured", "", ""]) for goal in PAGE_GOALS]
     page = _replace_block(page, "figures", "\n".join([FIGURES_HEAD, *body, "", _describe_machine()]))
     for result in results:

@@ -38,9 +38,10 @@ def test_benchmark_row_shows_ratio_to_baseline_and_whether_goal_is_met(options, 
     }
 
 
-def test_benchmark_goal_is_missed_if_one_of_two_measurements_misses():
+def test_two_measures_cannot_share_a_row():
     rows = [Row("work", Attempts([2]), 3), Row("work", Attempts([9], "MB"), 8)]
-    assert table.format_rows(rows) == {"work": f"| work | 2 s; 9 MB |  |  | ≤ 3 s; ≤ 8 MB | {table.MISSED} |"}
+    with pytest.raises(AssertionError, match="its own row"):
+        table.format_rows(rows)
 
 
 def test_merging_benchmark_results_replaces_only_remeasured_goals():
@@ -69,7 +70,7 @@ def test_performance_page_gets_medians_and_the_range_of_the_ratio():
 
 
 def test_comparisons_with_earlier_releases_and_layouts_are_only_printed():
-    baselines = {Goal.signoff: RELEASE, Goal.status: RELEASE, Goal.layout: "layout 9"}
+    baselines = {Goal.signoff: RELEASE, Goal.status: RELEASE, Goal.layout: "layout 10"}
     rows = [Row(goal, Attempts([2]), 1, against, Attempts([4])) for goal, against in baselines.items()]
     page = table.merge_results(EMPTY, rows)
     assert f"| {Goal.signoff} | 2 s |  |  |\n" in page
@@ -88,6 +89,7 @@ def test_performance_page_has_a_row_for_every_benchmark():
     page = PAGE.read_text("utf-8")
     listed = tuple(goal for goal in Goal if f"| {goal} |" in table.read_block(page, "figures"))
     assert listed == table.PAGE_GOALS
+    assert ";" not in table.read_block(page, "figures")
 
 
 def test_row_without_a_goal_is_neither_met_nor_missed():

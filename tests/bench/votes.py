@@ -17,14 +17,14 @@ SCRIPT = Path(__file__).with_name("link_load.py")
 def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:
     """Run both versions alternately, each with a proxy, two web nodes, a worker and the database."""
     if (released := unpack_release(folder)) is None:
-        yield Unmeasured(Goal.votes, MISSING)
+        yield from (Unmeasured(goal, MISSING) for goal in (Goal.votes, Goal.vote_faults))
         return
     compile_sources(ROOT)
     clients, companies, times = (2, 2, 1) if trial else (32, 256, 3)
     pairs = [[_run_load(source, clients, companies) for source in (ROOT, released)] for _ in range(times)]
     ours, theirs = (Attempts([run["rate"] for run in runs], "/s") for runs in zip(*pairs, strict=True))
     yield Row(Goal.votes, ours, 1 / MAX_RATIO, RELEASE, theirs, at_least=True)
-    yield Row(Goal.votes, Attempts([sum(run["faults"] for run, _ in pairs)], "lost or doubled"), 0)
+    yield Row(Goal.vote_faults, Attempts([sum(run["faults"] for run, _ in pairs)], ""), 0)
 
 
 def _run_load(source: Path, clients: int, companies: int) -> dict[str, float]:
