@@ -62,8 +62,8 @@ test-setup: $(VENV)/.dev $(CATALOGUES)
 	@$(BIN)/python -m compileall -q portal migrations
 
 .PHONY: test
-test: test-setup ## the fast tests, which need only Python [ARGS="tests/jobs"] [SEED=1]
-	@$(PYTEST) -m 'not integration' $(ARGS)
+test: test-setup ## the fast tests, which need only Python; a path adds its variations [ARGS="tests/jobs"] [SEED=1]
+	@$(PYTEST) -m 'not integration' --path-variations $(ARGS)
 
 .PHONY: test-integration
 test-integration: test-setup ## the slow tests, and those that need a browser, PostgreSQL or other programs [ARGS=…] [SEED=1]

@@ -1,5 +1,8 @@
 """Which tests each tier runs, and when a skip counts as a failure."""
 
+import re
+import shlex
+
 import pytest
 
 from portal.config import ROOT
@@ -126,3 +129,23 @@ def test_variation_runs_in_the_integration_tier_without_other_programs(run, pyte
     )
     run("-m", "not integration").assert_outcomes(deselected=0)
     run("-m", "integration").assert_outcomes(passed=1)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "passed"),
+    [(["."], 1), (["test_it.py"], 1), ([], 0), (["--durations=10"], 0), (["--durations", "10"], 0)],
+)
+def test_make_test_runs_variations_only_if_given_a_path(run, pytester, arguments, passed):
+    pytester.makepyfile(
+        test_it="""
+        import pytest
+        pytestmark = pytest.mark.variation
+        def test_rule(): assert True
+        @pytest.mark.postgres
+        def test_program(): assert False
+        """
+    )
+    recipe = re.search(
+        r"^test:.*\n\t@\$\(PYTEST\)(.*)\$\(ARGS\)", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE
+    )
+    run(*shlex.split(recipe[1]), *arguments).assert_outcomes(passed=passed)

@@ -2,6 +2,7 @@
 
 - Unmarked tests need only Python. They run with nothing else on ``PATH``, and skipping one is a failure.
 - ``variation`` tests follow the same rules, but run in the integration tier to keep ``make test`` short.
+  ``make test`` runs them too when it is given a path.
 - ``integration`` tests are slow or need other programs. They skip if one is missing, unless
   ``RENSHO_NO_SKIP=yes``.
 - ``soak`` tests are collected only with ``RENSHO_SOAK=yes``, which also gives sampled tests their full size,
@@ -32,9 +33,7 @@ PATIENCE = 240
 _NOT_RUN = pytest.StashKey[dict[str, str]]()
 """The missing data set of each test function that was deselected for lack of it."""
 _NEEDS_ONLY_PYTHON = pytest.StashKey[bool]()
-_SLOW_MODULE = re.compile(
-    rb"^pytestmark = \[?pytest\.mark\.(variation|integration|browser|postgres)\b", re.MULTILINE
-)
+_MODULE_MARKER = re.compile(r"^pytestmark = \[?pytest\.mark\.(\w+)", re.MULTILINE)
 
 INTEGRATION_MARKERS = {"integration", "browser", "postgres", "shared"}
 DATABASES = ["sqlite", pytest.param("postgres", marks=[pytest.mark.postgres, pytest.mark.postgres_repeat])]
@@ -54,6 +53,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--all-on-postgres", action="store_true", help="repeat every database test on PostgreSQL"
     )
+    parser.addoption(
+        "--path-variations", action="store_true", help="if paths are given, count variations as fast tests"
+    )
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -67,10 +69,19 @@ def pytest_testnodedown(node) -> None:
     node.config.stash[_NOT_RUN].update(getattr(node, "workeroutput", {}).get("not_run", {}))
 
 
+def _get_slow_markers(config: pytest.Config) -> set[str]:
+    """Return the markers that put a test in the integration tier in this run."""
+    if config.getoption("path_variations") and config.args_source is pytest.Config.ArgsSource.ARGS:
+        return INTEGRATION_MARKERS
+    return INTEGRATION_MARKERS | {"variation"}
+
+
 def is_module_left_out(path: Path, config: pytest.Config) -> bool:
     """Return True if this is ``make test``, and the whole test module is in the integration tier."""
-    is_fast_tier = config.getoption("markexpr") == "not integration"
-    return is_fast_tier and path.match("test_*.py") and bool(_SLOW_MODULE.search(path.read_bytes()))
+    if config.getoption("markexpr") != "not integration" or not path.match("test_*.py"):
+        return False
+    marker = _MODULE_MARKER.search(path.read_text("utf-8"))
+    return marker is not None and marker[1] in _get_slow_markers(config)
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
@@ -101,11 +112,12 @@ def _deselect_without_data(config: pytest.Config, items: list[pytest.Item]) -> N
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> Generator[None]:
     selected, deselected = [], []
+    slow_markers = _get_slow_markers(config)
     for item in items:
         markers = {marker.name for marker in item.iter_markers()}
         needs_more = markers & INTEGRATION_MARKERS or "postgres_cluster" in getattr(item, "fixturenames", ())
         item.stash[_NEEDS_ONLY_PYTHON] = not needs_more and "soak" not in markers
-        if needs_more or "variation" in markers:
+        if needs_more or markers & slow_markers:
             item.add_marker(pytest.mark.integration)
         if "browser" in markers and programs.chromium() is None:
             item.add_marker(pytest.mark.skip(reason=programs.CHROMIUM.missing))
