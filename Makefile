@@ -36,6 +36,16 @@ $(VENV)/.dev: requirements-dev.txt | $(BIN)/python
 	$(call install,requirements-dev.txt)
 	@touch $@ $(VENV)/.run $(VENV)/.base
 
+# Playwright and typst are large, so only the targets that use them add them.
+$(VENV)/.browser: requirements-browser.txt $(VENV)/.dev
+	$(call install,requirements-browser.txt)
+	@touch $@
+
+# The memory benchmark imports the browser tests' site.
+$(VENV)/.bench: requirements-bench.txt $(VENV)/.browser
+	$(call install,requirements-bench.txt)
+	@touch $@
+
 # An editable install of the checkout, which provides the rensho command.
 $(RENSHO): pyproject.toml requirements-build.txt | $(VENV)/.base
 	$(call install,requirements-build.txt)
@@ -66,11 +76,11 @@ test: test-setup ## the fast tests, which need only Python; a path adds its vari
 	@$(PYTEST) -m 'not integration' --path-variations $(ARGS)
 
 .PHONY: test-integration
-test-integration: test-setup ## the slow tests, and those that need a browser, PostgreSQL or other programs [ARGS=…] [SEED=1]
+test-integration: test-setup $(VENV)/.browser ## the slow tests, and those that need a browser, PostgreSQL or other programs [ARGS=…] [SEED=1]
 	@$(PYTEST) -m integration $(ARGS)
 
 .PHONY: test-container
-test-container: test-setup ## build the container image and use it; needs root and Buildah [PULL_IMAGES=no]
+test-container: test-setup $(VENV)/.browser ## build the container image and use it; needs root and Buildah [PULL_IMAGES=no]
 	@RENSHO_SOAK=short RENSHO_NO_SKIP=yes $(BIN)/python -m pytest -v --tb=short --timeout=3600 tests/deploy/test_container.py $(ARGS)
 
 # Measure child processes too, whatever their working directory.
@@ -78,7 +88,7 @@ MEASURED = COVERAGE_PROCESS_START=$(CURDIR)/pyproject.toml COVERAGE_FILE=$(CURDI
 BRANCHES = $(BIN)/coverage json -q -o - | $(BIN)/python -c 'import json, sys; \
   print("Branch coverage of $(1): %(percent_branches_covered).1f %%" % json.load(sys.stdin)["totals"])'
 .PHONY: coverage
-coverage: test-setup ## branch coverage of make test, then of both tiers
+coverage: test-setup $(VENV)/.browser ## branch coverage of make test, then of both tiers
 	@$(BIN)/coverage erase
 	@$(MEASURED) $(PYTEST) -m 'not integration' $(ARGS)
 	@$(BIN)/coverage combine -q && $(call BRANCHES,make test)
@@ -113,7 +123,7 @@ strings: $(VENV)/.dev ## update the translation catalogues and list untranslated
 	@$(BIN)/python -m tools.translations --collect $(NEW)
 
 .PHONY: pictures
-pictures: $(VENV)/.dev $(CATALOGUES) ## take the screenshots in docs/ from a running demo
+pictures: $(VENV)/.browser $(CATALOGUES) ## take the screenshots in docs/ from a running demo
 	@$(BIN)/python -m tools.screenshots
 
 EDITOR_TOOLS := editor/node_modules/.package-lock.json
@@ -140,7 +150,7 @@ $(OIDC): tests/identity/sso/package-lock.json
 browser-tools: $(NPM) $(OIDC) ## install the npm test tools: axe-core, ESLint, Lighthouse and an OpenID provider
 
 .PHONY: lighthouse
-lighthouse: $(VENV)/.dev $(CATALOGUES) $(NPM) ## score the ten main pages on a slow phone
+lighthouse: $(VENV)/.browser $(CATALOGUES) $(NPM) ## score the ten main pages on a slow phone
 	@$(BIN)/python -m tools.lighthouse
 
 .PHONY: guides
@@ -156,7 +166,7 @@ access: $(VENV)/.dev $(CATALOGUES) ## generate docs/reference/permissions.md fro
 	@$(BIN)/python -m tools.access_docs
 
 .PHONY: bench
-bench: $(VENV)/.dev $(CATALOGUES) ## measure the performance goals and update docs/performance.md [ARGS="pages votes"]
+bench: $(VENV)/.bench $(CATALOGUES) ## measure the performance goals and update docs/performance.md [ARGS="pages votes"]
 	@$(BIN)/python -m tests.bench $(ARGS)
 
 .PHONY: measure-works
@@ -195,7 +205,7 @@ faults: $(VENV)/.dev $(CATALOGUES) ## fail every statement of every use case onc
 	@$(BIN)/python -m pytest -q -n 2 --dist loadfile -p no:randomly -p tests.faults.every_use_case --all-on-postgres --cache-clear -m 'not browser and not slow' $(ARGS)
 
 .PHONY: soak
-soak: test-setup ## all tests, with the exhaustive walks, fuzzing and fault campaigns: hours [ARGS="tests/letters"] [SHORT=1]
+soak: test-setup $(VENV)/.bench ## all tests, with the exhaustive walks, fuzzing and fault campaigns: hours [ARGS="tests/letters"] [SHORT=1]
 	@RENSHO_SOAK=$(if $(SHORT),short,yes) $(BIN)/python -m pytest --timeout=3600 $(ARGS)
 
 UPGRADE ?= --upgrade
@@ -206,6 +216,8 @@ lock: ## pin the newest dependencies, or with UPGRADE= only the added ones (need
 	@$(LOCK) pyproject.toml -c requirements.txt -o requirements-base.txt
 	@$(LOCK) --group build -c requirements.txt -o requirements-build.txt
 	@$(LOCK) pyproject.toml --all-extras --group dev -o requirements-dev.txt
+	@$(LOCK) --group browser -c requirements-dev.txt -o requirements-browser.txt
+	@$(LOCK) --group bench -c requirements-dev.txt -o requirements-bench.txt
 	@$(LOCK) --group audit -o requirements-audit.txt
 
 .PHONY: clean

@@ -43,3 +43,21 @@ def test_make_installs_the_extras_except_for_the_demo(target, with_extras, tmp_p
     )
     assert ("requirements.txt" in installed) == with_extras
     assert installed - {"requirements.txt"} == {"requirements-base.txt", "requirements-build.txt"}
+
+
+@pytest.mark.integration
+@pytest.mark.skipif(not shutil.which("make"), reason="make is not installed")
+@pytest.mark.parametrize(
+    ("target", "expected"),
+    [
+        ("test", set()),
+        ("check", set()),
+        ("test-integration", {"playwright"}),
+        ("bench", {"playwright", "typst"}),
+        ("soak", {"playwright", "typst"}),
+    ],
+)
+def test_make_installs_playwright_and_typst_only_where_needed(target, expected, tmp_path):
+    script = subprocess.check_output(["make", "--dry-run", target, f"VENV={tmp_path}"], cwd=ROOT, text=True)
+    pins = {pin for name in re.findall(r"--require-hashes -r ([\w.-]+)", script) for pin in read_pins(name)}
+    assert pins & {"pytest", "playwright", "typst"} == {"pytest", *expected}

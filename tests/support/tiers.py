@@ -19,7 +19,9 @@ import os
 import re
 import sys
 from collections.abc import Generator
+from importlib.util import find_spec
 from pathlib import Path
+from types import ModuleType
 
 import pytest
 
@@ -47,6 +49,27 @@ def sample_size(full: int) -> int:
 
 def needs_only_python(item: pytest.Item) -> bool:
     return item.stash[_NEEDS_ONLY_PYTHON]
+
+
+class _MissingPlaywright:
+    """Stands in for every name in Playwright, and skips the test that calls one."""
+
+    def __init__(self, *_arguments: object, **_options: object) -> None:
+        pytest.skip("Playwright is not installed; make test-integration installs it.")
+
+
+def _get_playwright_name(name: str) -> type[_MissingPlaywright]:
+    if name.startswith("_"):
+        raise AttributeError(name)
+    return _MissingPlaywright
+
+
+def pytest_load_initial_conftests() -> None:
+    """Let ``make test``, which does not install Playwright, import the helpers that browser tests share."""
+    if find_spec("playwright") is None:
+        module = ModuleType("playwright.sync_api")
+        module.__getattr__ = _get_playwright_name
+        sys.modules[module.__name__] = module
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
