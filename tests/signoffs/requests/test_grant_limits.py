@@ -1,0 +1,63 @@
+"""Use cases keep the holder of a link within its letter, and away from what needs an account."""
+
+from dataclasses import replace
+
+import pytest
+
+from portal import db
+from portal.core.errors import Forbidden, NotFound, ValidationError
+from portal.core.ids import new_id
+from portal.correspondence.visibility import require_participant
+from portal.signoffs import service as signoffs
+from portal.signoffs.answers import company_names, participation
+from portal.signoffs.requests import codes
+from portal.signoffs.requests import service as requests
+from tests.signoffs.requests.helpers import (
+    anonymous_actor,
+    answer,
+    configure,
+    send_request,
+    start_code_session,
+)
+from tests.support.scenarios.link_signer import get_signer_actor
+
+
+def test_link_to_another_letter_cannot_read_declare_or_hand_over(app, vote):
+    signer = get_signer_actor(app, vote, send_request(vote))
+    act = replace(signer, grant=replace(signer.grant, round_id=new_id(), letter_id=new_id()))
+    with pytest.raises(NotFound):
+        db.read(participation.get_own_stage, act, round_id=vote.round.id)
+    with pytest.raises(NotFound):
+        db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
+    with pytest.raises(NotFound):
+        send_request(vote, "chief@company.example", act=act)
+
+
+def test_link_alone_cannot_sign_prepare_read_correspondence_or_invite(app, vote):
+    act = get_signer_actor(app, vote, send_request(vote))
+    with pytest.raises(ValidationError):  # The signer has not declared their authority.
+        db.run(signoffs.submit_signoff, act, **answer(vote))
+    with pytest.raises(Forbidden, match="user account"):
+        db.run(company_names.prepare_name, act, round_id=vote.round.id, shown="")
+    with pytest.raises(NotFound):
+        db.read(require_participant, act, vote.campaign_id)
+    configure(second_factor_for_all=True)
+    with pytest.raises(Forbidden, match="needs an account"):
+        send_request(vote, "chief@company.example", act=act)
+
+
+def test_code_is_reused_only_for_its_address_for_fifteen_minutes_while_its_request_lasts(vote):
+    opened = start_code_session(send_request(vote))
+    same, other = send_request(vote, member=1), send_request(vote, "other@company.example", 2)
+
+    def reuse(token, **later):
+        return db.run(codes.reuse_code, anonymous_actor(**later), token=token, session_tokens=[opened.token])
+
+    assert reuse(same).person_id == opened.person_id
+    with pytest.raises(Forbidden):
+        reuse(other)
+    with pytest.raises(Forbidden):
+        reuse(same, minutes=16)
+    send_request(vote, "successor@company.example")
+    with pytest.raises(Forbidden):
+        reuse(same)
