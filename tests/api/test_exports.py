@@ -106,7 +106,6 @@ def test_calendar_feed_contains_only_deadlines_visible_to_the_user(portal, api):
     assert events(api_scenario.create_user(Role.viewer, member_id=invited_id).person_id) == {}
 
 
-@pytest.mark.variation
 def test_calendar_url_is_revocable_and_is_not_an_api_token(portal):
     browser, anonymous = client_of(portal, api_scenario.create_user()), portal.test_client()
     old_url, new_url = create_feed_url(browser), create_feed_url(browser)

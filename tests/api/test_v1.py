@@ -26,7 +26,6 @@ def issued(app: Flask) -> CorrespondenceFixture:
     return create_correspondence_fixture()
 
 
-@pytest.mark.variation
 def test_public_api_returns_letters_only_after_publication(app: Flask, issued: CorrespondenceFixture) -> None:
     client = app.test_client()
     assert client.get("/api/v1/letters").json == {"items": [], "next_cursor": None}

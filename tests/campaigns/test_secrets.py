@@ -12,8 +12,6 @@ from tests.identity.pages import small_app
 from tests.signoffs.scenario import CONSENTS
 from tests.support.disclosure import Campaign
 
-pytestmark = pytest.mark.variation
-
 NAME, TITLE = "Company 1, Inc.", "Starfall Odyssey"
 TEXT = f"{NAME} owns “{TITLE}”, and Company 2, Inc. does not."
 
@@ -47,6 +45,7 @@ def test_named_company_can_withhold_its_works(case):
     assert find(case) == [TITLE]
 
 
+@pytest.mark.variation
 def test_unsealed_letter_can_be_quoted_only_to_members(case):
     case.add_sentence(f"You copied “{TITLE}”.")
     case.vote()

@@ -210,7 +210,6 @@ def test_stage_transitions_move_forward_except_to_litigation(old):
     assert set(PARTICIPATION_TRANSITIONS) == set(ParticipationState)
 
 
-@pytest.mark.variation
 @pytest.mark.both_databases
 def test_campaign_is_hidden_from_uninvited_members(actors):
     campaign = create(actors)

@@ -194,7 +194,6 @@ def test_recipient_only_exhibit_is_for_signatories_and_those_being_asked(issued)
     assert can_see(issued, SILENT, exhibit)
 
 
-@pytest.mark.variation
 def test_company_that_declined_gets_a_delivered_letter_only_once_it_is_published(issued, monkeypatch):
     monkeypatch.setattr(readers, "_is_delivered", lambda _session, _issue_id: True)
     decline(issued)

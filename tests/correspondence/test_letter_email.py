@@ -310,7 +310,6 @@ def test_address_is_suggested_for_a_follow_up_but_not_for_sending_again(office):
     assert get_address(office.issued.issue_follow_up()) == ""
 
 
-@pytest.mark.variation
 def test_unsealed_letter_cannot_be_sent(scenario):
     with pytest.raises(Conflict, match="not been sealed"):
         db.run(
@@ -409,7 +408,6 @@ def test_manual_delivery_is_recorded_in_one_form_dated_now_with_optional_slip(of
     assert (by_post.tracking, by_post.slip.name) == ("12-34", "slip.txt")
 
 
-@pytest.mark.variation
 def test_api_sends_once_and_needs_send_scope_to_send_or_record_a_delivery(office):
     def call(scope, path, body=None):
         headers = {"Authorization": f"Bearer {secrets[scope]}"}

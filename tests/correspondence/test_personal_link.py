@@ -33,7 +33,6 @@ from tests.signoffs.requests.helpers import (
 )
 from tests.signoffs.scenario import start_of_minute
 
-pytestmark = pytest.mark.integration
 REPLY = "They will think about it."
 
 
@@ -89,6 +88,7 @@ def dispute(app, make_scenario):
     return Dispute(app, make_scenario(4, officers=1, at=start_of_minute()))
 
 
+@pytest.mark.integration
 def test_access_matrix_of_personal_links(dispute):
     own, _, silent, _ = dispute.scenario.member_ids
     with pytest.raises(ValidationError):
@@ -132,12 +132,14 @@ def test_access_matrix_of_personal_links(dispute):
     assert not any(is_accessible(signer, path) for path in paths)
 
 
+@pytest.mark.integration
 def test_error_summary_does_not_call_an_emailed_code_an_authenticator_code(dispute, monkeypatch):
     monkeypatch.setattr(StepUpForm, "_find_recent_proof", lambda *_args: None)
     page = submit(dispute.enter("signer"), f"/issues/{dispute.issued.issue.id}/name", code="000000")
     assert lxml.html.fromstring(page.text).xpath("//a[@href='#code']/text()") == ["Six-digit code"]
 
 
+@pytest.mark.integration
 def test_access_matrix_of_offered_evidence(dispute, monkeypatch):
     path, work = f"{dispute.url}/exhibits/offer", "Tides"
     # The scenario's works lists have no rows.
@@ -202,6 +204,7 @@ def test_mandate_has_evidence_and_can_be_revoked_after_withdrawal(dispute):
     assert [record["given"] for record in dispute.run(mandates.list_mandate_records)] == [True, False]
 
 
+@pytest.mark.integration
 def test_late_signers_and_merged_records_are_signatories(issued):
     scenario, ids = issued.scenario, issued.scenario.member_ids
     case, merge = {"campaign_id": scenario.campaign_id}, {"kept_id": ids[5], "twin_id": ids[0]}
@@ -213,6 +216,7 @@ def test_late_signers_and_merged_records_are_signatories(issued):
     assert db.read(mandates.get_mandate_time, issued.member(5), **case) is not None
 
 
+@pytest.mark.integration
 def test_staff_record_outside_opinion_but_cannot_overrule_counsel(issued):
     staff, case = issued.scenario.staff, {"campaign_id": issued.scenario.campaign_id}
     secretary = replace(staff, roles=frozenset({Role.case_manager}))

@@ -46,7 +46,6 @@ def test_only_the_current_embargo_publishes_the_letter(issued):
         issued.run(embargo.cancel_embargo)
 
 
-@pytest.mark.variation
 def test_nothing_is_public_until_the_worker_ends_the_embargo(app_and_letter):
     app, issued = app_and_letter
     issued.run(embargo.set_embargo, until=AT + HOUR)

@@ -144,7 +144,6 @@ def test_future_dispatch_and_confirmation_before_dispatch_are_rejected(
         )
 
 
-@pytest.mark.variation
 def test_unsealed_letter_cannot_have_deliveries_or_responses(scenario: CorrespondenceFixture) -> None:
     with pytest.raises(Conflict):
         prepare_delivery(scenario, issue_id=scenario.reserved_id)
@@ -223,7 +222,6 @@ def test_member_cannot_record_a_response(scenario: CorrespondenceFixture) -> Non
 # --- what a member sees ---------------------------------------------------------------------------
 
 
-@pytest.mark.variation
 def test_participant_sees_deliveries_without_staff_notes(scenario: CorrespondenceFixture) -> None:
     dispatch_delivery(scenario)
     (view,) = overview(scenario, scenario.one).issues[0].deliveries
@@ -236,7 +234,6 @@ def test_correspondence_lists_only_sealed_letters(scenario: CorrespondenceFixtur
     assert [item.issue.id for item in overview(scenario, scenario.staff).issues] == [scenario.issue_id]
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("who", ["declined", "stranger"])
 def test_non_participant_cannot_read_correspondence_or_raise_an_inquiry(
     scenario: CorrespondenceFixture, who: str
@@ -282,7 +279,6 @@ def test_an_inquiry_is_forwarded_and_answered(database) -> None:
         db.run(service.forward_inquiry, scenario.staff, inquiry_id=inquiry.id)
 
 
-@pytest.mark.variation
 def test_inquiry_is_hidden_from_other_members(scenario: CorrespondenceFixture) -> None:
     inquiry = raise_inquiry(scenario)
     with pytest.raises(NotFound):

@@ -281,7 +281,6 @@ def test_earlier_message_with_a_removed_name_does_not_prevent_changing_the_signe
         assert (request.name, request.message) == ("Ann Lee", "")
 
 
-@pytest.mark.variation
 def test_reasons_that_members_are_emailed_cannot_name_an_unnamed_signer(database, make_scenario):
     scenario, text = make_scenario(6, officers=1), "Company 1, Inc. asked for this."
     round_id = scenario.open().id

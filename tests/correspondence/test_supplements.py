@@ -74,7 +74,6 @@ def test_late_joiner_signs_the_original_text_and_addressee_and_counts_once(issue
     assert issued.get_addenda().total == 2
 
 
-@pytest.mark.variation
 def test_supplement_text_is_fixed_and_its_roll_excludes_earlier_signers(app_and_letter):
     _app, issued = app_and_letter
     scenario, letter_id = issued.scenario, issued.start_supplement()
@@ -198,7 +197,6 @@ def test_supplements_publish_in_order_and_end_when_the_letter_is_withdrawn(app_a
         assert app.test_client().get(f"/letters/{third.reference}{suffix}").status_code == status
 
 
-@pytest.mark.integration
 def test_joint_issuer_keeps_its_public_name_and_is_not_required_in_a_supplement(
     database, make_scenario, tmp_path
 ):

@@ -33,7 +33,6 @@ def test_dispatch_requires_a_tracking_number_or_a_slip(scenario):
     assert (delivery.slip, delivery.dispatched_by) == (FILE, scenario.staff.person_id)
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     ("access", "files"),
     [(MemberAccess.standing, []), (MemberAccess.summaries, [None, None]), (MemberAccess.files, [FILE, FILE])],

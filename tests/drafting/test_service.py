@@ -192,7 +192,6 @@ def test_working_copy_and_revisions_can_be_compared(scenario):
     assert set(lines) == {"en", "ja"}
 
 
-@pytest.mark.variation
 def test_participant_can_read_revision_but_not_working_copy(scenario):
     signatory = scenario.signatories[scenario.member_ids[0]]
     (view,) = db.read(drafting.list_letters, signatory, campaign_id=scenario.campaign_id)

@@ -117,7 +117,6 @@ def test_invalid_or_excess_offer_is_rejected(case, monkeypatch):
         offer(case)
 
 
-@pytest.mark.variation
 def test_company_that_declined_cannot_offer_until_it_signs(case):
     case.open()
     case.scenario.sign(1, "decline", reason="Not now.")
@@ -128,7 +127,6 @@ def test_company_that_declined_cannot_offer_until_it_signs(case):
     assert [one.id for one in read(case, offers.list_offers, case.staff)] == [offer_id]
 
 
-@pytest.mark.variation
 def test_declining_is_final_and_releases_the_file(case):
     offer_id = offer(case)
     with pytest.raises(Forbidden):
@@ -167,7 +165,6 @@ def test_exhibit_follows_the_companys_answer(case):
         assert list_showing_editions(*case.build_record()) == expected
 
 
-@pytest.mark.variation
 def test_exhibit_is_hidden_if_only_another_company_still_lists_the_work(case):
     accept(case, offer(case))
     owner = case.scenario.member_ids[1]

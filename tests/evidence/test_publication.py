@@ -18,8 +18,6 @@ from tests.application.small_app import client_of, submit
 from tests.support.disclosure import Campaign
 from tests.support.queued_mail import list_mail
 
-pytestmark = pytest.mark.variation
-
 WARNING = "removed or limited to the recipient: 2."
 CHANGES = pytest.mark.parametrize(
     ("change", "arguments"), [(service.edit_exhibit, {"addressee_only": True}), (service.remove_exhibit, {})]

@@ -203,7 +203,6 @@ def test_takedown_notice_reports_an_error_for_each_unusable_title(database, file
     )  # the owner may disclose it
 
 
-@pytest.mark.variation
 def test_takedown_notice_rejects_works_that_are_disclaimed_or_owned_by_others(database, files):
     """This covers duplicate rows of the work, whether staff or the member itself decided the claim."""
     scenario = make_works_scenario()
@@ -236,7 +235,6 @@ def test_takedown_notice_rejects_works_that_are_disclaimed_or_owned_by_others(da
     assert "塩の道" in build_notice(scenario, scenario.one, submission.id, {exhibit.id: "4"})
 
 
-@pytest.mark.variation
 def test_takedown_notice_for_another_members_submission_is_not_found(database, files):
     scenario = make_works_scenario()
     submission = scenario.submit_works(scenario.one, SALT)

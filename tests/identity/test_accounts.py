@@ -93,7 +93,6 @@ def test_email_change_is_confirmed_by_link_and_notifies_old_address(app, browser
     assert person.email == OTHER
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("reset")
 def test_only_newest_email_change_link_works_and_only_once(app, browser):
     older = request_email_change(browser)
@@ -103,7 +102,6 @@ def test_only_newest_email_change_link_works_and_only_once(app, browser):
     browser.get(newer, 404)
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("reset")
 def test_email_change_link_works_only_for_signed_in_requester(app, browser):
     link = request_email_change(browser)
@@ -125,7 +123,6 @@ def test_mail_scanner_request_does_not_consume_email_change_link(browser, method
     browser.post(link)
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("reset")
 def test_email_change_link_expires(browser, user):
     token = request_email_change(browser).rpartition("/")[2]
@@ -192,7 +189,6 @@ def test_change_to_invalid_or_current_email_address_sends_no_email(browser, bad)
     assert list_identity_mails() == []
 
 
-@pytest.mark.variation
 def test_email_change_is_rate_limited_and_requires_step_up(user):
     for number in range(5):
         db.run(

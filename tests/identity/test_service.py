@@ -109,7 +109,6 @@ def test_all_failed_sign_ins_give_same_error_message(database):
     assert len(messages) == 1
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("email", ["aya@mizuki.example", "nobody@mizuki.example"])
 @pytest.mark.both_databases
 def test_password_guessing_is_rate_limited_for_known_and_unknown_accounts(database, email):
@@ -154,7 +153,6 @@ def test_successful_sign_in_resets_failure_count(database):
         sign_in()
 
 
-@pytest.mark.variation
 @pytest.mark.both_databases
 def test_session_expires_when_idle_and_after_twelve_hours(database):
     make_person()
@@ -186,7 +184,6 @@ def test_session_last_seen_is_updated_at_most_once_a_minute(database):
     assert get_last_seen() == AT + timedelta(seconds=60)
 
 
-@pytest.mark.variation
 def test_sign_out_invalidates_session_token(database):
     person = make_person()
     grant = sign_in()
@@ -198,7 +195,6 @@ def test_sign_out_invalidates_session_token(database):
     assert load_session(token, AT + timedelta(minutes=5)) is None
 
 
-@pytest.mark.variation
 def test_session_of_disabled_user_is_invalid_immediately(database):
     person = make_person()
     token = sign_in().token
@@ -216,7 +212,6 @@ def get_current_proof(token, act, permission=Permission.signoff_place, about="sh
     return db.read(identity.get_current_proof, act, token=token, permission=permission, about=about)
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("7.5.3")
 def test_step_up_proof_covers_one_action_and_object_for_five_minutes(database):
     person = make_person()

@@ -331,7 +331,6 @@ def test_form_with_just_rotated_token_gets_409_and_is_not_applied(scenario):
     assert db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))[0].person_name != "X"
 
 
-@pytest.mark.variation
 def test_grace_period_for_rotated_token_ends_after_one_minute(scenario):
     copied = scenario.copy()
     _step_up(scenario)
@@ -375,7 +374,6 @@ def test_polling_request_does_not_reset_idle_timer(scenario):
     assert db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))[0].last_seen_at > last_seen
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("7.5.2")
 def test_revoking_another_session_requires_step_up(scenario):
     other = Browser(scenario.app)
@@ -483,7 +481,6 @@ def test_only_administrators_manage_accounts_and_cannot_disable_their_own(scenar
         db.run(members.disable_person, scenario.act, person_id=scenario.admin.id)
 
 
-@pytest.mark.variation
 def test_last_enabled_administrator_cannot_be_disabled_or_removed(scenario):
     from portal.core.errors import Conflict
 

@@ -32,8 +32,6 @@ from tests.signoffs.scenario import CONSENTS, start_of_minute
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.renames import rename_company
 
-pytestmark = pytest.mark.variation
-
 PUBLIC = {**CONSENTS, "naming": "public"}
 
 

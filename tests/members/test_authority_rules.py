@@ -34,7 +34,6 @@ def make_authority(name="水城 彩", until=None):
     )
 
 
-@pytest.mark.variation
 @given(st.sets(st.sampled_from(list(Role))), st.booleans())
 def test_binding_roles_require_authority_verified_for_current_name(roles, renamed):
     assert get_effective_roles(roles, None, name="水城 彩", at=AT) == roles - BINDING_ROLES

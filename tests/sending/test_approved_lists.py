@@ -17,7 +17,6 @@ from tests.sending.review_page import site
 from tests.signoffs.views.browsing import Page
 
 __all__ = ["letter", "site"]  # fixtures
-pytestmark = pytest.mark.integration
 ACME, OMAR = "Acme, Inc.", "omar@acme.example"
 APPROVE = "Record approval and authority to send"
 
@@ -28,6 +27,7 @@ def ask_for_list(app, office, view):
     return Visitor(app, OMAR)
 
 
+@pytest.mark.integration
 def test_helper_waits_for_a_revision_and_the_signer_then_sees_the_new_list(app, letter):
     view = letter.send()
     omar = ask_for_list(app, letter, view)
@@ -43,6 +43,7 @@ def test_helper_waits_for_a_revision_and_the_signer_then_sees_the_new_list(app, 
         assert "Cloud Station Paper Moon" in page.text
 
 
+@pytest.mark.integration
 def test_list_stays_locked_when_signing_is_reopened(app, letter):
     view = letter.send(rule="1", pause_at_deadline=True)
     omar = ask_for_list(app, letter, view).start_session()
@@ -52,7 +53,7 @@ def test_list_stays_locked_when_signing_is_reopened(app, letter):
     assert "only its signer can change" in omar.open(f"/rounds/{view.id}/works").text
 
 
-@pytest.mark.parametrize("with_list", [None, "y"])
+@pytest.mark.parametrize("with_list", [None, pytest.param("y", marks=pytest.mark.variation)])
 def test_list_given_after_an_emailed_yes_is_left_out_unless_it_came_with_it(app, site, letter, with_list):
     view, member_id = letter.send(), letter.members[ACME]
     staff, path = site.client(letter.staff), f"/rounds/{view.id}/heard/{member_id}"
@@ -75,6 +76,7 @@ def test_list_given_after_an_emailed_yes_is_left_out_unless_it_came_with_it(app,
         assert db.fetch(tally.get_latest_answers, view.id)[member_id].works == 2
 
 
+@pytest.mark.integration
 def test_unnamed_signer_is_shown_the_exhibit_about_a_typed_title(app, letter):
     with app.app_context():
         file = {"data": b"clip", "file_name": "clip.txt", "files": current_installation().files}

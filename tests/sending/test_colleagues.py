@@ -85,7 +85,6 @@ def sent(letter):
     return letter
 
 
-@pytest.mark.variation
 def test_colleague_is_told_who_signs_and_cannot_answer(app, sent):
     (email,) = read_mail(OMAR)
     assert "The signer is Jane Smith" in email
@@ -163,7 +162,6 @@ def test_nobody_is_copied_unless_asked(letter, choice):
     assert not read_mail(OMAR)
 
 
-@pytest.mark.variation
 def test_nobody_is_copied_at_strict(office):
     add_colleague(office)
     configure(assurance="strict")
@@ -213,7 +211,6 @@ def test_signer_hands_over_to_a_colleague(app, sent, stays_copied):
     assert "Thank you" in Visitor(app, OMAR).sign().text
 
 
-@pytest.mark.variation
 def test_change_of_signer_keeps_colleagues_and_copies_the_former_signer_on_request(sent):
     old, target = get_token(JANE), {"round_id": sent.round.id, "member_id": sent.members["Acme, Inc."]}
     db.run(requests.request_signature, sent.staff, **target, name="Lena Roth", email=LENA, keep_copied=True)
@@ -225,7 +222,6 @@ def test_change_of_signer_keeps_colleagues_and_copies_the_former_signer_on_reque
     assert is_live(get_token(OMAR))
 
 
-@pytest.mark.variation
 def test_corrected_address_ends_at_once_and_its_letters_go_to_the_last_correction(
     app, office_on_each_database
 ):

@@ -205,7 +205,6 @@ def test_edit_of_approved_letter_is_saved_and_leads_to_reopening(site):  # noqa:
     assert "Propose correction" in back.text
 
 
-@pytest.mark.variation
 def test_correction_needs_colleague_even_if_proposer_passes_confirmation(vote):
     vote.add_user(None, Role.case_manager)
     vote.office.edit("feees", "fees")

@@ -61,7 +61,6 @@ def test_only_staff_who_edit_members_change_a_membership_and_never_a_supporters(
     assert [leave(office), leave(office)] == [1, 0]
 
 
-@pytest.mark.variation
 def test_merged_record_follows_its_company_and_cannot_be_restored(office):
     ids = {"twin_id": office.members[ACME], "kept_id": office.members["Delta Ltd"]}
     shown = db.read(member_merge.preview_member_merge, office.staff, **ids).digest
@@ -75,7 +74,6 @@ def test_merged_record_follows_its_company_and_cannot_be_restored(office):
     assert db.fetch(is_former_member, ids["twin_id"])
 
 
-@pytest.mark.variation
 def test_signer_can_only_withdraw(app, letter):
     view = letter.send()
     jane = Visitor(app).press("Approve and sign", title="Counsel", naming="public")
@@ -93,7 +91,6 @@ def test_signer_can_only_withdraw(app, letter):
     assert len(db.fetch(get_roll, view.id)) == 2
 
 
-@pytest.mark.variation
 def test_form_that_was_open_before_leaving_records_nothing(app, letter):
     letter.send()
     by_link, signed_in = Visitor(app), Visitor(app).start_session()
@@ -103,7 +100,6 @@ def test_form_that_was_open_before_leaving_records_nothing(app, letter):
     assert not letter.column("SELECT id FROM signoff")
 
 
-@pytest.mark.variation
 def test_colleague_loses_access_and_emails_until_membership_is_restored(app, letter):
     add_colleague(letter)
     view, member_id = letter.send(copy_colleagues=True), letter.members[ACME]
@@ -119,7 +115,6 @@ def test_colleague_loses_access_and_emails_until_membership_is_restored(app, let
     assert len(read_mail(OMAR)) == 0
 
 
-@pytest.mark.variation
 def test_draft_is_closed_to_the_signer(letter):
     circulate(letter)
     leave(letter)

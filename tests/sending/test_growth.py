@@ -19,9 +19,8 @@ from tests.bench.query_counter import count_queries
 from tests.support.scenarios.office import LETTER
 from tests.support.sessions import client_for
 
-pytestmark = pytest.mark.variation
 
-
+@pytest.mark.variation
 def test_sending_uses_bounded_statements_and_rows_per_company(office):
     def count(size):
         signers = [Signer(f"Studio {size}-{n}", "Pat Lee", f"pat@s{size}-{n}.example") for n in range(size)]
@@ -40,6 +39,7 @@ def test_sending_uses_bounded_statements_and_rows_per_company(office):
     assert large.rows - small.rows <= 12 * 20
 
 
+@pytest.mark.variation
 def test_sending_progress_counts_each_request_once(office_on_each_database):
     office = office_on_each_database
     view = office.send()
@@ -70,6 +70,7 @@ def test_bulk_requests_need_staff_open_round_and_members_on_roll(office):
         request(office.staff, "Delta Ltd")
 
 
+@pytest.mark.variation
 def test_status_page_shows_sending_progress_until_all_emails_are_sent(app, office):
     path, staff = f"/rounds/{office.send().id}", client_for(app, office.staff.person_id)
     assert "Request emails sent: 0 / 2" in staff.get(path).text

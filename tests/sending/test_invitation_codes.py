@@ -73,7 +73,6 @@ def test_code_does_not_open_an_existing_account(jane):
     assert jane.pass_second_step().has_field("naming")
 
 
-@pytest.mark.variation
 def test_wrong_codes_lock_the_invitation_until_staff_send_a_new_link(acme, jane):
     jane.press("Email me a code")
     for _ in range(MAX_WRONG_CODES):

@@ -165,7 +165,6 @@ def test_own_correction_is_kept_for_the_next_letter(app, office, acme, name):
     assert Visitor(app).page.xpath("//input[@name='title']/@value") == ["Head of Legal"]
 
 
-@pytest.mark.variation
 def test_replaced_contact_does_not_become_the_signer_by_joining(office, acme):
     token = invite(office, acme)
     office.send("Acme Inc., Bob Ray, bob@acme.example")

@@ -88,8 +88,7 @@ def test_joint_issuer_must_be_a_signer(office):
         office.send(issuers=[office.members["Delta Ltd"]])
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("naming", ["addressee", "unnamed"])
+@pytest.mark.parametrize("naming", ["addressee", pytest.param("unnamed", marks=pytest.mark.variation)])
 def test_joint_issuer_gets_no_code_for_an_approval_without_its_public_name(office, visit, naming):
     office.send(issuers=[office.members["Acme, Inc."]])
     jane = visit().press("Approve and sign", title="Counsel", naming=naming)

@@ -248,7 +248,6 @@ def test_link_resent_60_days_after_vote_still_works(app, letter):
         assert "Receipt" in Visitor(app).start_session().text
 
 
-@pytest.mark.variation
 def test_expired_link_can_request_replacement_but_stays_expired(app, letter):
     circulate(letter)
     with time_machine.travel(letter.staff.at + timedelta(days=40)):

@@ -68,7 +68,6 @@ def test_concurrent_sends_open_one_round(office_on_each_database):
         office.send("Zenith Oy, Zoe Berg, zoe@zenith.example")
 
 
-@pytest.mark.variation
 def test_sending_is_rejected_if_signers_or_text_changed_since_review(office):
     reviewed_digest = office.review().digest
     with pytest.raises(StaleDataError):
@@ -175,7 +174,6 @@ def test_company_added_to_open_vote_is_timestamped_logged_and_counted(office_on_
     assert (line, list_mail(office)) == (roll[2], ["signoffs/request"] * 3)
 
 
-@pytest.mark.variation
 def test_adding_company_to_vote_is_rejected_if_duplicate_late_or_unauthorized(office):
     view = office.send()
     with pytest.raises(Conflict, match="already been asked"):

@@ -45,8 +45,7 @@ def test_reader_gives_a_name_that_is_recorded_and_offered_only_after_a_code(app,
     assert list_names(office)[1:] == [("Tom Ash", "Tom Ash")]
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("name", [" ", "Ida\u202e"])
+@pytest.mark.parametrize("name", [" ", pytest.param("Ida\u202e", marks=pytest.mark.variation)])
 def test_signed_in_reader_cannot_sign_without_a_valid_name(app, office, signers, name):
     reader = Visitor(app, INFO).start_session()
     assert reader.press("Approve and sign", signer_name=name, **ANSWER).status == 422
@@ -55,7 +54,6 @@ def test_signed_in_reader_cannot_sign_without_a_valid_name(app, office, signers,
     assert office.column("SELECT decision FROM signoff") == ["decline"]
 
 
-@pytest.mark.variation
 def test_named_signer_cannot_sign_under_another_name(app, office):
     office.send(letter_options=LetterOptions(signatories=SignatoryStyle.signers))
     Visitor(app).start_session().press("Approve and sign", signer_name="Tom Ash", **ANSWER)

@@ -94,8 +94,9 @@ def test_sign_on_page_sets_noindex_and_restrictive_referrer_policy(visitor):
     assert visitor.response.headers["Referrer-Policy"] in {"no-referrer", "strict-origin"}
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("change", [links.close_link, links.replace_link])
+@pytest.mark.parametrize(
+    "change", [links.close_link, pytest.param(links.replace_link, marks=pytest.mark.variation)]
+)
 def test_closed_or_replaced_link_returns_404_and_confirms_nothing(app, office, path, visitor, change):
     visitor.ask()
     db.run(change, office.staff, letter_id=office.letter.id)
@@ -140,7 +141,6 @@ def test_full_queue_rejects_new_requests_and_confirmations(app, office, path, mo
     assert list_states(office) == ["pending", "unconfirmed"]
 
 
-@pytest.mark.variation
 def test_wrong_codes_are_rejected_and_counted_towards_rate_limit(visitor, office):
     visitor.ask()
     for _ in range(5):
@@ -183,8 +183,7 @@ def test_browsers_share_three_codes_and_using_one_ends_all(app, office, path):
     visitors[2].submit(422, email_code=sent[2])
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("is_same_browser", [True, False])
+@pytest.mark.parametrize("is_same_browser", [True, pytest.param(False, marks=pytest.mark.variation)])
 def test_code_does_not_confirm_another_address(app, visitor, path, is_same_browser):
     visitor.ask(email="mere@strasse.example")
     if is_same_browser:
@@ -214,7 +213,6 @@ def test_response_is_the_same_for_a_member_and_an_unknown_organisation(app, path
     assert list_pages("Acme, Inc.", "jane@acme.example") == list_pages("Tide Trust", "mere@tide.example")
 
 
-@pytest.mark.variation
 def test_unconfirmed_requests_expire_after_a_day_and_rejected_ones_after_retention(app, office, path):
     for name in ("pending", "rejected", "unconfirmed"):
         visitor = Visitor(app, path)

@@ -387,7 +387,6 @@ def test_later_request_narrows_a_members_signature(app, desk):
     assert "Later choice" in str(desk.office.column("SELECT record FROM letter_issue"))
 
 
-@pytest.mark.variation
 def test_former_signer_cannot_narrow_a_members_signature(desk):
     desk.close()
     with db.transaction() as session:

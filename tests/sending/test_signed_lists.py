@@ -117,8 +117,7 @@ def test_upload_that_predates_the_signature_gets_the_reason(app, letter, scope, 
     assert letter.column("SELECT title FROM works_row") == ["Blue Harbour"]
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("role", [Role.manager, Role.signatory])
+@pytest.mark.parametrize("role", [pytest.param(Role.manager, marks=pytest.mark.variation), Role.signatory])
 def test_requested_signer_edits_through_any_account_until_replaced(app, letter, scope, role):
     jane = add_user(letter, role, JANE)
     sign(app)
@@ -129,7 +128,6 @@ def test_requested_signer_edits_through_any_account_until_replaced(app, letter, 
         db.run(reopen_list, jane, **scope)
 
 
-@pytest.mark.variation
 def test_company_admin_cannot_disclaim_a_signed_work(app, letter, scope):
     admin = add_user(letter, Role.manager)
     sign(app)

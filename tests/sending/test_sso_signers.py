@@ -50,7 +50,6 @@ def test_code_proves_an_unverified_address_once(acme, verified):
     assert RECORDED in later.approve().text
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("reason", ["email-other", "known-address"])
 def test_code_links_neither_another_address_nor_an_existing_account(acme, reason):
     email = KAI if reason == "email-other" else JANE

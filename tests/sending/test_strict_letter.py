@@ -203,8 +203,7 @@ def test_address_that_was_sent_two_letters_has_one_state(office, vote):
     assert [person.state for person in status.people if person.email == JANE] == [JoinState.invited]
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("is_replaced", [False, True])
+@pytest.mark.parametrize("is_replaced", [pytest.param(False, marks=pytest.mark.variation), True])
 def test_invitation_to_join_outlives_a_letter_unless_its_signer_is_replaced(app, office, is_replaced):
     configure(assurance="strict")
     contact, member_id = "legal@acme.example", office.members[ACME]

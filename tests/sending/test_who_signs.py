@@ -116,7 +116,6 @@ def test_typed_person_who_is_removed_leaves_the_row_empty(staff):
     assert staff.plan("Cy Law", CY).planned == CY
 
 
-@pytest.mark.variation
 def test_typed_person_who_has_since_lost_the_case_leaves_the_row_empty(staff):
     staff.plan().send()
     staff.plan("cy", CY).change_signer(CY, future_letters=None)
@@ -125,8 +124,7 @@ def test_typed_person_who_has_since_lost_the_case_leaves_the_row_empty(staff):
     assert staff.plan("cy", CY).planned == CY
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("is_ticked", [False, True])
+@pytest.mark.parametrize("is_ticked", [False, pytest.param(True, marks=pytest.mark.variation)])
 def test_typed_person_signs_future_letters_only_if_ticked_on_review(staff, is_ticked):
     staff.plan("Cy Law", CY).send(appoint=[staff.acme] * is_ticked)
     assert staff.signers == (CY, CY if is_ticked else IDA)
@@ -152,8 +150,9 @@ def test_correcting_the_holder_of_one_letter_appoints_nobody(staff):
     assert staff.signers == ("cy@counsel.example", IDA)
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize(("successor", "expected"), [("typed", CY), ("nobody", None)])
+@pytest.mark.parametrize(
+    ("successor", "expected"), [pytest.param("typed", CY, marks=pytest.mark.variation), ("nobody", None)]
+)
 def test_replaced_contact_does_not_return_when_the_successor_leaves(staff, successor, expected):
     staff.plan().send()
     staff.change_signer(BO)
@@ -161,7 +160,6 @@ def test_replaced_contact_does_not_return_when_the_successor_leaves(staff, succe
     assert (staff.signers, staff.colleagues) == ((expected, expected), [])
 
 
-@pytest.mark.variation
 def test_replaced_colleague_is_not_copied_on_a_revision(staff):
     staff.edit("new", CY, email=CY)
     staff.plan("Cy Law", CY).send()
@@ -191,7 +189,6 @@ def test_contact_who_hands_over_for_good_can_be_copied_and_corrected(app, staff)
     assert "Ida Voss will sign the company’s future" in staff.get(staff.person_path("remove", BO)).text
 
 
-@pytest.mark.variation
 def test_new_contact_ends_the_earlier_ones_access_after_a_blank(staff):
     staff.plan().send()
     staff.put_contact("", None)

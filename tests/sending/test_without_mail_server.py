@@ -55,7 +55,6 @@ def test_every_signer_gets_one_request_after_a_server_is_entered(app, office, re
     assert set(office.column("SELECT state FROM message")) == {"sent"}
 
 
-@pytest.mark.variation
 def test_expired_requests_invitations_and_codes_are_not_sent(app, office, relay):
     office.send()
     expiry = {"expires_at": (office.staff.at + timedelta(days=1)).isoformat()}

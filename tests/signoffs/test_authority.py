@@ -208,7 +208,6 @@ def test_authority_withdrawal_waits_for_signoff_in_progress(voting, monkeypatch)
     assert kinds.index("signoffs:signoff:placed") < kinds.index("members:authority:withdrawn")
 
 
-@pytest.mark.variation
 def test_step_up_proof_for_another_round_cannot_sign(voting):
     from portal.core.actor import step_up_binding
     from portal.core.errors import StepUpRequiredError

@@ -102,7 +102,6 @@ def closes(scenario, staff_officer):
     return "closed signing"
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("action", [extends, records, closes])
 def test_officer_who_extended_recorded_or_closed_cannot_countersign(scenario, action):
     enable_separation_of_duties(scenario)

@@ -83,9 +83,15 @@ def confirm_from_email(site, round_id):
     assert "Company name confirmed." in press_confirm(client, path)
 
 
-@pytest.mark.variation
 @pytest.mark.both_databases
-@pytest.mark.parametrize("stage", ["open", "paused", "approved"])
+@pytest.mark.parametrize(
+    "stage",
+    [
+        "open",
+        pytest.param("paused", marks=pytest.mark.variation),
+        pytest.param("approved", marks=pytest.mark.variation),
+    ],
+)
 def test_only_the_renamed_company_confirms_and_its_evidence_is_unchanged(scenario, stage):
     view = scenario.open(pause_at_deadline=True)
     receipt, at = scenario.sign(0), view.deadline if stage == "paused" else view.opened_at
@@ -113,7 +119,6 @@ def test_company_that_is_not_named_is_not_asked(scenario):
     assert not list_mail(REQUEST)
 
 
-@pytest.mark.variation
 def test_confirmation_is_refused_for_an_outdated_name_and_after_a_countersignature(scenario):
     scenario.open(officers_needed=2)
     scenario.carry()

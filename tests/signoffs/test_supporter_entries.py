@@ -72,7 +72,6 @@ def test_each_changed_part_is_withheld_until_staff_accept_it(scenario):
         assert get_supporter(scenario).printed.printed_entry == entry
 
 
-@pytest.mark.variation
 def test_same_or_narrower_entry_needs_no_review_after_sending_again(scenario):
     scenario.support("Ink Society")
     db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Too early.")

@@ -32,7 +32,6 @@ def get_verdict(scenario):
     return db.read(lambda session, _act: tally.get_verdict(session, scenario.round.id, AT), scenario.staff)
 
 
-@pytest.mark.variation
 @pytest.mark.both_databases
 def test_accepted_supporter_is_listed_but_not_counted(scenario):
     scenario.open()
@@ -111,7 +110,6 @@ def test_new_round_takes_over_the_supporters_whose_signature_was_not_removed(sce
         assert list_names(scenario) == []
 
 
-@pytest.mark.variation
 def test_letter_is_not_issued_while_a_supporter_can_object_to_a_correction(scenario):
     scenario.open()
     scenario.support("Ink Society")
@@ -136,7 +134,6 @@ def test_round_without_minimum_stays_open_while_its_link_is_open(scenario):
     assert scenario.now().state == "carried"
 
 
-@pytest.mark.variation
 def test_staff_cannot_record_an_answer_for_a_supporter(scenario):
     scenario.open()
     scenario.files = None  # Rejected before any evidence is stored.

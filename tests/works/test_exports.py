@@ -219,7 +219,6 @@ def test_json_like_notice_text_is_not_counted_as_reservation(database):
     assert db.read(exports.summarize_export, scenario.one, **scope) == exports.WorksExportSummary(1, 0, 0)
 
 
-@pytest.mark.variation
 def test_export_is_denied_to_other_members_and_drafts_to_staff(database):
     scenario = make_works_scenario()
     submission = scenario.submit_works(scenario.one, MIST)

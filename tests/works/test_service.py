@@ -204,7 +204,6 @@ def test_single_rows_are_changed_added_and_deleted(scenario):
 # --- submitting -----------------------------------------------------------------------------------
 
 
-@pytest.mark.variation
 def test_list_can_be_submitted_returned_resubmitted_and_accepted(scenario):
     first = scenario.submit_works(scenario.one, MIST)
     scope = scenario.scope(scenario.one)
@@ -301,7 +300,6 @@ def test_a_returned_list_may_be_submitted_unchanged(scenario):
     assert scenario.submit(scenario.one).digest == first.digest
 
 
-@pytest.mark.variation
 def test_submission_requires_current_version_and_matches_previewed_digest(scenario):
     scenario.fill(scenario.one, MIST)
     digests, count = db.read(works.preview_submission_digests, scenario.one, **scenario.scope(scenario.one))
@@ -440,7 +438,6 @@ def test_viewer_can_read_but_not_change_works_list(scenario, name):
     assert operations(scenario, scenario.one)["rows"](viewer).found == 1
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     "name", ["rows", "row", "all", "upload", "fill", "save", "submit", "preview", "mark"]
 )
@@ -459,7 +456,6 @@ def test_staff_cannot_read_or_change_a_members_draft(scenario, name):
     assert (view.count, view.upload) == (0, None)
 
 
-@pytest.mark.variation
 def test_a_submission_is_read_by_its_member_and_by_staff_only(scenario):
     submission = scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, ROCKET)
@@ -479,7 +475,6 @@ def test_a_submission_is_read_by_its_member_and_by_staff_only(scenario):
             )
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     "use_case",
     [works.accept_submission, works.return_submission, works.settle_claims, works.list_work_claims],

@@ -28,7 +28,6 @@ def authenticate(secret: str, **later: float) -> tokens.ApiCaller:
     return db.read(tokens.resolve_caller, make_actor(at=now().at + timedelta(**later)), secret=secret)
 
 
-@pytest.mark.variation
 def test_token_cannot_use_permissions_that_require_step_up(database):
     act = authenticate(token(create_user(*STAFF_ROLES)).secret).act
     require_permission(act, Permission.member_edit)
@@ -87,7 +86,6 @@ def test_token_is_invalid_after_expiry_or_while_account_is_disabled(database):
         authenticate(secret)
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("kind", ["password_reset", "disabled", "factors_forgotten"])
 def test_account_recovery_permanently_revokes_earlier_tokens(database, kind):
     act = create_user()
@@ -191,7 +189,6 @@ def request_access_token(app, client_id: str, secret: str, **form: str):
     )
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("10.4.9")
 def test_access_token_is_scoped_expires_and_is_revoked_with_client(empty_app):
     created = token(client=True)

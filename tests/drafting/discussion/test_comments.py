@@ -45,7 +45,6 @@ def list_visible_texts(scenario, act, revision=None):
     return [comment.text for thread in threads for comment in thread.comments]
 
 
-@pytest.mark.variation
 @pytest.mark.both_databases
 def test_private_comment_is_visible_only_to_staff_and_own_company(scenario):
     post_comment(scenario, get_signatory(scenario))
@@ -98,7 +97,6 @@ def test_shared_comment_requires_campaign_setting_and_staff_approval(scenario):
     assert thread.comments[0].sharing_reason == "It names a price."
 
 
-@pytest.mark.variation
 def test_staff_cannot_share_private_comment(scenario):
     set_sharing(scenario, SharingMode.at_once)
     comment = post_comment(scenario, get_signatory(scenario))

@@ -219,7 +219,6 @@ def test_counting_open_proposals_computes_no_diff(scenario, monkeypatch):
     )
 
 
-@pytest.mark.variation
 def test_only_author_can_withdraw_proposal(scenario):
     (proposal,) = propose(scenario, rewording(scenario))
     with pytest.raises(NotFound):

@@ -112,7 +112,6 @@ def test_reset_email_is_in_japanese_for_japanese_user(app, browser, user):
     assert "水城 彩 様" in mail.text
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("7.4.3")
 def test_password_reset_ends_all_sessions_and_does_not_sign_in(app, browser, user):
     """This signs out an attacker who has the old password or a copied cookie."""
@@ -153,7 +152,6 @@ def test_user_without_password_gets_notice_instead_of_reset_link(app, browser):
 # --- attacks --------------------------------------------------------------------------------------
 
 
-@pytest.mark.variation
 @hostile
 @pytest.mark.asvs("6.5.1")
 def test_reset_link_works_only_once(app, browser):
@@ -200,7 +198,6 @@ def test_only_one_concurrent_use_of_reset_link_succeeds(app, browser, monkeypatc
     assert can_sign_in(app, f"{succeeded[0]} crows above the harbour")
 
 
-@pytest.mark.variation
 @hostile
 @pytest.mark.asvs("6.4.1")
 def test_reset_link_expires_after_thirty_minutes(user, app, browser):
@@ -218,7 +215,6 @@ def test_reset_link_expires_after_thirty_minutes(user, app, browser):
             identity.reset_password(make_actor(at=late), token=token, new=NEW_PASSWORD)
 
 
-@pytest.mark.variation
 @hostile
 def test_only_newest_reset_link_works(app, browser):
     older = request_reset_link(browser)
@@ -228,7 +224,6 @@ def test_only_newest_reset_link_works(app, browser):
     browser.post(newer, new=NEW_PASSWORD)
 
 
-@pytest.mark.variation
 @hostile
 def test_password_change_invalidates_reset_link(app, browser):
     link = request_reset_link(browser)
@@ -315,7 +310,6 @@ def test_forged_host_headers_do_not_affect_reset_email(app, browser, headers):
         assert "http://localhost:8000/reset/" in list_identity_mails()[-1].text
 
 
-@pytest.mark.variation
 @hostile
 def test_disabling_account_voids_reset_link_and_blocks_new_ones(app, browser, user):
     link = request_reset_link(browser)
@@ -554,7 +548,6 @@ def test_password_reset_keeps_second_factors_and_ends_verified_session(app, brow
     assert "/sign-in" in browser.where("/account")
 
 
-@pytest.mark.variation
 @hostile
 def test_reset_tokens_are_not_interchangeable_with_other_tokens(app, browser, user):
     invitation_token = db.run(

@@ -51,7 +51,6 @@ def browser(app):
     return viewer
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("6.3.3")
 def test_requiring_second_factor_redirects_signed_in_user_to_setup(browser):
     browser.get("/search")

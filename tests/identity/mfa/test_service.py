@@ -118,7 +118,6 @@ def list_log_kinds(database) -> list[str]:
 # --- two-step sign-in ---------------------------------------------------------------------------------
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("6.3.3", "6.3.4")
 def test_enrolled_user_gets_session_only_after_valid_second_factor(person, database):
     enrol_app(person)
@@ -153,7 +152,6 @@ def test_second_sign_in_step_expires_after_ten_minutes(person):
     assert db.read(identity.get_second_step, anonymous(601), token=step.token) is None
 
 
-@pytest.mark.variation
 def test_password_change_cancels_pending_second_step(person):
     enrol_app(person)
     step = identity.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
@@ -243,7 +241,6 @@ def test_totp_secrets_and_recovery_codes_are_random_and_not_stored_in_plain_text
     assert not {recovery_code.replace("-", "") for recovery_code in codes} & set(hashes)
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("6.5.1")
 def test_recovery_code_works_once_notifies_user_and_allows_factor_change(person, database):
     enrol_app(person)
@@ -270,7 +267,6 @@ def test_recovery_code_works_once_notifies_user_and_allows_factor_change(person,
         )
 
 
-@pytest.mark.variation
 def test_recovery_code_is_rejected_as_step_up_for_signoff(person):
     enrol_app(person)
     codes = totp.new_recovery_codes()
@@ -286,7 +282,6 @@ def test_recovery_code_is_rejected_as_step_up_for_signoff(person):
         )
 
 
-@pytest.mark.variation
 def test_another_users_recovery_code_is_rejected(person):
     other = db.run(
         identity.create_person,
@@ -532,7 +527,6 @@ def test_passkey_step_up_is_bound_to_one_permission_and_object(person):
             step_up.perform_step_up(grant.token, permission, binding, answer, anonymous())
 
 
-@pytest.mark.variation
 def test_passkey_step_up_is_rejected_for_other_session_other_user_or_when_late(person):
     device, grant, other_grant = enrol_passkey(person), start_session(person), start_session(person)
     answer = sign_step_up_challenge(device, grant, Permission.signoff_place, "x")
@@ -555,7 +549,6 @@ def test_passkey_step_up_is_rejected_for_other_session_other_user_or_when_late(p
         step_up.perform_step_up(grant.token, Permission.signoff_place, "x", answer, anonymous(301))
 
 
-@pytest.mark.variation
 def test_password_step_up_of_enrolled_user_requires_two_factor_session(person):
     weak = start_session(person)
     step_up.perform_step_up(
@@ -644,7 +637,6 @@ def test_user_who_needs_second_factor_can_remove_any_but_the_last(person):
         db.run(identity.remove_app, factor_change_actor(person), **arguments)
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("6.2.1")
 def test_short_password_is_allowed_only_with_second_factor(person):
     short, grant = "harb0ur7", start_session(person)
@@ -662,7 +654,6 @@ def test_short_password_is_allowed_only_with_second_factor(person):
     db.run(identity.remove_app, factor_change_actor(person), **arguments)
 
 
-@pytest.mark.variation
 def test_another_users_passkey_cannot_be_renamed_or_removed(person):
     other = db.run(
         identity.create_person,

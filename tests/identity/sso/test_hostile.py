@@ -338,6 +338,14 @@ def cases(table: dict[str, tuple[str, ProviderFaults]]):
     return pytest.mark.parametrize("case", table)
 
 
+def _cases_by_reason(table: dict[str, tuple[str, Any]]):
+    """Like `cases`, but mark all except the first case of each reason as variations."""
+    first = {reason: case for case, (reason, _fault) in reversed(table.items())}.values()
+    return pytest.mark.parametrize(
+        "case", [case if case in first else pytest.param(case, marks=pytest.mark.variation) for case in table]
+    )
+
+
 # --- valid providers -----------------------------------------------------------------------------
 
 
@@ -412,10 +420,9 @@ def test_standard_compliant_provider_variations_are_accepted(world: SsoWorld, ca
 # --- tokens, providers, responses -----------------------------------------------------------------
 
 
-@pytest.mark.integration
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V6.8.2", "V9.1.1", "V9.1.2", "V9.1.3", "V9.2.1", "V9.2.2", "V9.2.3", "V10.5.1", "V10.5.4")
-@cases(INVALID_TOKENS)
+@_cases_by_reason(INVALID_TOKENS)
 def test_invalid_id_token_is_rejected(sqlite_world: SsoWorld, case: str) -> None:
     reason, sqlite_world.server.faults = INVALID_TOKENS[case]
     assert_rejected(sqlite_world, reason, sqlite_world.sign_in)
@@ -467,7 +474,6 @@ def test_unknown_key_id_triggers_rate_limited_jwks_refetch(world: SsoWorld, monk
 # --- codes and states -----------------------------------------------------------------------------
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V10.1.2")
 def test_sso_state_cannot_be_reused(world: SsoWorld) -> None:
@@ -485,7 +491,6 @@ def test_rejected_callback_consumes_sso_state(world: SsoWorld) -> None:
     assert_rejected(world, "state", lambda: world.back(response))
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V10.1.2", "V10.2.1")
 def test_sso_state_from_another_browser_is_rejected(world: SsoWorld) -> None:
@@ -496,7 +501,6 @@ def test_sso_state_from_another_browser_is_rejected(world: SsoWorld) -> None:
     assert_rejected(world, "state", lambda: world.back(response, browser=""))
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_expired_sso_state_is_rejected(world: SsoWorld) -> None:
     response = world.server.authorize(world.begin())
@@ -504,7 +508,6 @@ def test_expired_sso_state_is_rejected(world: SsoWorld) -> None:
     assert_rejected(world, "state", lambda: world.back(response, act=late))
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V10.2.2")
 def test_sso_state_from_another_provider_is_rejected(world: SsoWorld) -> None:
@@ -580,11 +583,16 @@ def test_oidc_client_authenticates_by_basic_or_post_per_rfc_6749(world: SsoWorld
 # --- user identity --------------------------------------------------------------------------------
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V10.5.2", "V6.8.1")
 @pytest.mark.parametrize(
-    "email", ["aya@mizuki.example", "AYA@MIZUKI.EXAMPLE", "boss@association.example", "mina@mizuki.example"]
+    "email",
+    [
+        "aya@mizuki.example",
+        pytest.param("AYA@MIZUKI.EXAMPLE", marks=pytest.mark.variation),
+        pytest.param("boss@association.example", marks=pytest.mark.variation),
+        pytest.param("mina@mizuki.example", marks=pytest.mark.variation),
+    ],
 )
 def test_unlinked_subject_cannot_sign_in_by_matching_email_address(world: SsoWorld, email: str) -> None:
     """This also applies to the email address of a staff user."""
@@ -624,7 +632,6 @@ def test_linked_subject_signing_in_through_another_client_is_rejected(world: Sso
     )
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_disabled_provider_rejects_new_and_pending_sign_ins(world: SsoWorld) -> None:
     response = world.server.authorize(world.begin())
@@ -653,7 +660,6 @@ def test_sign_in_with_unknown_provider_raises_not_found(world: SsoWorld) -> None
         world.begin(provider="f" * 32)
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_disabled_user_cannot_sign_in_with_sso(world: SsoWorld) -> None:
     world.update(
@@ -662,7 +668,6 @@ def test_disabled_user_cannot_sign_in_with_sso(world: SsoWorld) -> None:
     assert_rejected(world, "person-disabled", world.sign_in)
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_user_whose_seat_ended_cannot_sign_in_with_sso(world: SsoWorld) -> None:
     world.update(
@@ -673,7 +678,6 @@ def test_user_whose_seat_ended_cannot_sign_in_with_sso(world: SsoWorld) -> None:
     assert_rejected(world, "no-seat", world.sign_in)
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_user_with_seat_only_at_another_member_cannot_sign_in_with_sso(world: SsoWorld) -> None:
     world.update("UPDATE seat SET member_id = :m WHERE person_id = :id", m=world.other, id=world.mina)
@@ -726,7 +730,6 @@ def test_linking_company_account_is_idempotent_and_enables_sso_sign_in(world: Ss
     assert grant.person_id == world.aya
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_company_account_linked_to_another_user_cannot_be_linked(world: SsoWorld) -> None:
     assert_rejected(world, "other-person", lambda: world.link(world.aya))
@@ -746,7 +749,6 @@ def test_second_account_at_same_provider_cannot_be_linked(world: SsoWorld) -> No
     assert count_sign_in_rows() == world.before
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_link_callback_is_rejected_unless_same_user_is_signed_in(world: SsoWorld) -> None:
     """The attacker's provider account must not be linked to the user who opens the callback URL."""
@@ -757,7 +759,6 @@ def test_link_callback_is_rejected_unless_same_user_is_signed_in(world: SsoWorld
     assert_rejected(world, "signed-in-as-other", lambda: world.link(world.aya, act=make_anonymous_actor()))
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_linking_requires_fresh_step_up_for_that_provider(world: SsoWorld) -> None:
     from dataclasses import replace
@@ -785,7 +786,6 @@ def test_linking_requires_fresh_step_up_for_that_provider(world: SsoWorld) -> No
     assert count_sign_in_rows() == world.before
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_user_cannot_link_provider_of_another_member(world: SsoWorld) -> None:
     other = world.add_provider(world.other, domains=["hoshi.example"])
@@ -808,7 +808,6 @@ def test_linking_fails_if_seat_ends_during_token_request(world: SsoWorld) -> Non
     assert_rejected(world, "no-seat", lambda: world.link(world.aya))
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("V6.8.4")
 def test_linking_requires_recent_sign_in_at_provider(world: SsoWorld) -> None:
     """The maximum age is 12 hours for signing in and 10 minutes for linking."""
@@ -857,9 +856,8 @@ INVALID_EMAILS = {
 }
 
 
-@pytest.mark.integration
 @pytest.mark.hostile("oidc")
-@cases(INVALID_EMAILS)  # type: ignore[arg-type]
+@_cases_by_reason(INVALID_EMAILS)
 def test_sso_invitation_rejects_unverified_or_mismatched_email_address(world: SsoWorld, case: str) -> None:
     reason, changes = INVALID_EMAILS[case]
     token_hash = world.invite("mina2k@mizuki.example" if "Kelvin" in case else INVITED)
@@ -953,7 +951,6 @@ UNUSABLE_INVITATIONS = {
 }
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 @cases(UNUSABLE_INVITATIONS)  # type: ignore[arg-type]
 def test_sso_rejects_closed_expired_or_other_members_invitation(world: SsoWorld, case: str) -> None:

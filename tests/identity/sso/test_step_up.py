@@ -96,10 +96,12 @@ def test_sso_reauthentication_forces_login_and_rotates_session_token(world) -> N
     assert not new.is_strong
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("6.8.4")
 @pytest.mark.hostile("oidc")
-@pytest.mark.parametrize("seconds", [62, 200, 3_600])
+@pytest.mark.parametrize(
+    "seconds",
+    [62, pytest.param(200, marks=pytest.mark.variation), pytest.param(3_600, marks=pytest.mark.variation)],
+)
 def test_reauthentication_rejects_earlier_provider_sign_in(world, seconds) -> None:
     """If “prompt=login” is removed from the URL, the provider reuses its session. The portal must notice."""
     act, token = signed_in(world)
@@ -129,7 +131,6 @@ def test_reauthentication_as_different_subject_is_rejected(world) -> None:
     assert_rejected("other-person", reauthenticate, world, act, token)
 
 
-@pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_reauthentication_is_rejected_if_portal_user_changed_meanwhile(world) -> None:
     act, token = signed_in(world)

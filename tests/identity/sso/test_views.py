@@ -334,7 +334,6 @@ def test_administrator_adds_tests_edits_and_disables_provider(world) -> None:
     assert "Disabled since" not in browser.get(provider_page)
 
 
-@pytest.mark.variation
 def test_disabling_provider_ends_sso_sessions_and_notifies_users(world, browser) -> None:
     finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
     browser.get("/account")

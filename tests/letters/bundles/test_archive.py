@@ -235,7 +235,6 @@ def test_member_outside_the_vote_cannot_request_a_bundle(reserved, installation)
         db.run(bundle_tasks.enqueue_bundle, outsider, issue_id=issue.id)
 
 
-@pytest.mark.integration
 def test_shared_addressee_edition_is_available_only_to_signers(reserved, installation):
     scenario, issue = reserved
     worker = app.make_worker(installation)

@@ -122,7 +122,6 @@ def test_cancelling_needs_staff_step_up_and_a_reason(scenario, issue):
         cancel(scenario, issue, reason=" ")
 
 
-@pytest.mark.variation
 def test_a_sealed_letter_cannot_be_cancelled(scenario, issue, installation):
     issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     with pytest.raises(Conflict, match="Withdraw it instead"):

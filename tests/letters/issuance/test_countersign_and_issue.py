@@ -63,7 +63,6 @@ def test_last_countersignature_issues_once_and_advances_the_campaign_stage(scena
     assert db.read(campaigns.get_campaign, scenario.staff, scenario.campaign_id).stage == "letter"
 
 
-@pytest.mark.variation
 def test_countersign_and_issue_needs_an_officer_step_up_and_a_new_signature(scenario, installation):
     scenario.open()
     scenario.carry()

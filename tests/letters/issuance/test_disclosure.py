@@ -28,7 +28,6 @@ def campaign(tmp_path, database):
         yield Campaign(app)
 
 
-@pytest.mark.variation
 def test_hidden_members_name_without_its_legal_form_blocks_issuing(campaign):
     campaign.add_sentence("第1社も確認しました。")
     campaign.vote()

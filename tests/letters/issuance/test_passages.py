@@ -174,7 +174,6 @@ def test_follow_up_repeats_a_printed_exhibit_until_it_is_narrowed_or_withdrawn(c
     assert "Report by" not in case.project()
 
 
-@pytest.mark.variation
 def test_signer_details_are_omitted_unless_kept(case, monkeypatch):
     signer = {"name": "Ann Lee", "title": {"en": "Adviser to Company 2"}, "date": "2026-01-01"}
     monkeypatch.setattr(snapshot, "describe_signer", lambda *_args: signer)

@@ -33,8 +33,6 @@ from tests.support.audit.wishes import Wishes
 from tests.support.disclosure import HIDDEN, Campaign
 from tests.support.scenarios.offline_answers import add_user, confirm, record_answer
 
-pytestmark = pytest.mark.integration
-
 WORK = "Starfall Odyssey"
 TITLE = f"Scene from “{WORK}”"
 NOTICE = "exhibits and their images stay"
@@ -69,6 +67,7 @@ def read_mail(case, member):
     return [mail for mail in read_emails(case.installation.settings.outbox_dir) if mail.to in addresses]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("owner", ["unnamed", "declining", "silent"])
 def test_competitors_and_the_public_get_the_same_exhibits_whatever_the_owner_answers(app, case, owner):
     scenario = case.scenario
@@ -105,6 +104,7 @@ def test_competitors_and_the_public_get_the_same_exhibits_whatever_the_owner_ans
     assert normalize_text(f"{WORK} (Annex") not in text
 
 
+@pytest.mark.integration
 def test_officer_must_keep_a_secret_only_if_its_owner_was_not_told(case):
     case.add_exhibit("Report by Company 2")
     case.open("1")
@@ -116,6 +116,7 @@ def test_officer_must_keep_a_secret_only_if_its_owner_was_not_told(case):
     assert case.list_questions() == []
 
 
+@pytest.mark.integration
 def test_follow_up_asks_only_about_a_new_exhibit_which_staff_must_share_first(case):
     scope = {"campaign_id": case.scenario.campaign_id}
     case.open("1")
@@ -142,6 +143,7 @@ def test_follow_up_asks_only_about_a_new_exhibit_which_staff_must_share_first(ca
     assert db.run(reserve_issue, case.staff, **letter, keep=[question.target]).state == "reserved"
 
 
+@pytest.mark.integration
 def test_late_signer_is_told_and_not_asked_about_in_a_follow_up(case):
     scenario, first_id = case.scenario, case.scenario.letter_id
     case.open("1")
@@ -158,6 +160,7 @@ def test_late_signer_is_told_and_not_asked_about_in_a_follow_up(case):
     assert case.list_questions() == []
 
 
+@pytest.mark.integration
 def test_company_whose_answer_is_recorded_is_told(case):
     scenario, now = case.scenario, datetime.now(UTC)
     case.open("1")
@@ -171,7 +174,7 @@ def test_company_whose_answer_is_recorded_is_told(case):
     assert case.list_questions() == []
 
 
-@pytest.mark.parametrize("still_matches", [True, False])
+@pytest.mark.parametrize("still_matches", [pytest.param(True, marks=pytest.mark.variation), False])
 def test_follow_up_in_an_older_case_still_omits_the_exhibit(case, monkeypatch, still_matches):
     with monkeypatch.context() as patch:
         patch.setattr(layouts, "CURRENT", 9)
@@ -186,6 +189,7 @@ def test_follow_up_in_an_older_case_still_omits_the_exhibit(case, monkeypatch, s
     assert inventory.list_staying_exhibits() == []
 
 
+@pytest.mark.integration
 def test_closing_audit_excuses_a_title_only_with_its_exhibit(case):
     case.open("1")
     audit, withheld = _Audit(case.app, Wishes(), case.staff.at), {normalize_text(WORK): "lists a work"}
@@ -193,6 +197,7 @@ def test_closing_audit_excuses_a_title_only_with_its_exhibit(case):
     assert [any(audit._search("page", text, withheld)) for text in texts] == [False, True]
 
 
+@pytest.mark.integration
 def test_guess_is_asked_about_once_for_the_same_readers(case):
     case.open("1")
     sign_on_page(case, HIDDEN)

@@ -14,8 +14,6 @@ from portal.letters import service as letters
 from portal.letters.preflight.publication import find_publication_choice
 from tests.letters.preflight.test_service import mention
 
-pytestmark = pytest.mark.variation
-
 
 def choose(portal, choice):
     """Set the questionnaire's answer, and put its sentence in place of the one about publishing names."""
@@ -44,6 +42,7 @@ def test_a_letter_published_without_names_names_nobody_in_public(portal):
         assert "Company 0" not in portal.app.test_client().get(path).text
 
 
+@pytest.mark.variation
 def test_promise_in_the_wording_of_an_earlier_release_overrides_the_questionnaire(portal):
     text = "We intend to publish this letter without naming the Members."
     sections = {"en": [{"blocks": [{"text": text}]}]}

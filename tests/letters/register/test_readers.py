@@ -68,7 +68,6 @@ def test_company_that_did_not_sign_waits_for_delivery_or_publication(issued):
     assert len(list_routes(issued, 2, SILENT)) == 5
 
 
-@pytest.mark.integration
 def test_company_that_withdraws_loses_access_and_its_queued_email(app, issued):
     assert len(list_routes(issued, 0, EMAIL)) == 5
     issued.scenario.withdraw(0)

@@ -75,7 +75,6 @@ def sign_follow_up(issued, naming, at=None, member=0):
     scenario.sign(member, at=at, consents=CONSENTS | {"naming": naming})
 
 
-@pytest.mark.variation
 def test_removed_name_narrows_a_signature_on_a_pending_follow_up(issued):
     scenario = issued.scenario
     sign_follow_up(issued, "public")
@@ -87,7 +86,6 @@ def test_removed_name_narrows_a_signature_on_a_pending_follow_up(issued):
     assert entry.signoff.consents.naming == "addressee"
 
 
-@pytest.mark.variation
 def test_name_withheld_on_another_letter_makes_publishing_need_a_confirmation(issued):
     sign_follow_up(issued, "addressee", issued.scenario.staff.at + timedelta(minutes=1))
     with pytest.raises(Conflict) as caught:
@@ -96,7 +94,6 @@ def test_name_withheld_on_another_letter_makes_publishing_need_a_confirmation(is
     assert issued.run(letters.publish_issue, confirmed=True).published_at
 
 
-@pytest.mark.variation
 def test_embargo_publishes_a_name_withheld_on_another_letter_only_if_staff_confirmed_that(issued):
     scenario, job = issued.scenario, {"issue_id": issued.issue.id}
     now = scenario.staff.at
@@ -113,7 +110,6 @@ def test_embargo_publishes_a_name_withheld_on_another_letter_only_if_staff_confi
     assert issued.run(letters.get_issue).published_at
 
 
-@pytest.mark.variation
 def test_worker_cancels_an_embargo_before_it_ends_if_a_name_was_withheld_elsewhere(app, issued):
     now = issued.scenario.staff.at
     issued.run(embargo.set_embargo, until=now + timedelta(days=1))
@@ -156,7 +152,6 @@ def test_name_removed_before_publication_waits_for_staff(issued):
     assert issued.run(letters.publish_issue, confirmed=True).published_at
 
 
-@pytest.mark.variation
 def test_link_without_code_shows_only_what_is_public(issued):
     signed, silent = (find_panel(issued.open_link(token)) for token in (issued.token, issued.silent_token))
     assert issued.issue.reference in signed.text_content()
@@ -213,7 +208,6 @@ def test_issued_email_thanks_only_companies_that_signed(issued):
     assert not any(context["has_signed"] for context in mail.values() if not context["member"])
 
 
-@pytest.mark.integration
 def test_download_link_works_after_a_late_issue_until_the_signer_is_replaced(app, make_scenario):
     scenario, installation = make_scenario(at=start_of_minute()), app.extensions["rensho-house"]
     issue_letter(app, scenario, days=90)

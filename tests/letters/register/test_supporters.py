@@ -144,7 +144,6 @@ def test_letter_with_only_supporters_is_sealed_and_claims_no_quorum(app, make_sc
     assert "no quorum required" in extract_pdf_text(render_certificate_pdf(record))
 
 
-@pytest.mark.integration
 def test_supporters_link_leads_to_the_public_edition_only(app, make_scenario):
     scenario = open_vote(make_scenario(at=start_of_minute()))
     configure(members_get_addressee_edition=True)

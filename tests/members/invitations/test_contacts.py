@@ -178,7 +178,6 @@ def test_referred_colleague_becomes_the_contact_without_roles(member, token):
     )
 
 
-@pytest.mark.variation
 def test_company_admin_cannot_manage_the_contact(member, token):
     manager = make_actor(Role.manager, member_id=member.id, at=AT)
     with pytest.raises(Forbidden):
@@ -213,7 +212,6 @@ def become_strict(_member):
     set_assurance("strict")
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("change", [change_address, merge, erase, become_strict])
 def test_outdated_invitation_is_revoked(member, token, change):
     change(member)

@@ -70,8 +70,7 @@ def test_accepted_handover_transfers_roles_and_ends_old_seat(world):
     assert db.read(lambda s, _a: identity.load_session(s, grant.token, AT), system_actor(AT)) is None
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("actor_name", ["manager", "staff"])
+@pytest.mark.parametrize("actor_name", ["manager", pytest.param("staff", marks=pytest.mark.variation)])
 def test_handover_does_not_transfer_signing_authority(world, actor_name):
     """This also applies to staff, whose invitations normally verify a signatory."""
     make_verified_claim(world.seat, world.manager, world.staff)
@@ -126,7 +125,6 @@ def test_managers_removing_each_other_concurrently_leaves_one(world):
     )
 
 
-@pytest.mark.variation
 def test_handover_rejects_invalid_address_wrong_actor_and_ended_seat(world):
     with pytest.raises(ValidationError):
         hand_over(world.manager, world.seat, "CLERK@mizuki.example")

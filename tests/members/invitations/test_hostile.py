@@ -28,7 +28,7 @@ from tests.members.views.test_registry import staff as staff_client
 from tests.support.scenarios.invitations import accept, anonymous, invite, mizuki, read_invitation, staff
 
 __all__ = ["app", "mizuki", "staff_client"]
-pytestmark = [pytest.mark.variation, pytest.mark.hostile("invitation")]
+pytestmark = pytest.mark.hostile("invitation")
 FREE_GUESSES = LIMITS["link"][0].free
 
 
@@ -62,6 +62,7 @@ def test_accepted_invitation_cannot_be_accepted_declined_or_redirected(mizuki, i
             respond()
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_only_one_of_concurrent_accept_decline_and_redirect_succeeds(mizuki, inbox):
     invitation = invite(mizuki)
@@ -252,6 +253,7 @@ def test_invitee_name_with_control_or_bidi_characters_is_rejected(mizuki, inbox,
         db.run(members.redirect_invitation, anonymous(), token=token, name=name, email="x@mizuki.example")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "address",
     [
@@ -293,6 +295,7 @@ def _read_emails(inbox):
 # --- the pages ------------------------------------------------------------------------------------
 
 
+@pytest.mark.variation
 def test_acceptance_form_ignores_injected_roles_member_and_email(app, staff_client, tmp_path):
     member, other = make_member(), make_member("b", "B Inc.", "", "")
     path = invite_on_page(staff_client, tmp_path, member)
@@ -314,6 +317,7 @@ def test_acceptance_form_ignores_injected_roles_member_and_email(app, staff_clie
     assert db.read(members.list_seats, system_actor(NOW), member_id=other.id) == ()
 
 
+@pytest.mark.variation
 def test_only_post_request_changes_invitation(app, staff_client, tmp_path):
     member = make_member()
     path = invite_on_page(staff_client, tmp_path, member)
@@ -342,6 +346,7 @@ def _person_count():
     return func.count(Person.id)
 
 
+@pytest.mark.variation
 def test_invitation_form_requires_csrf_token(app, staff_client, tmp_path):
     path = invite_on_page(staff_client, tmp_path, make_member())
     before = _snapshot()
@@ -355,6 +360,7 @@ def test_invitation_form_requires_csrf_token(app, staff_client, tmp_path):
     assert _snapshot() == before
 
 
+@pytest.mark.variation
 def test_unknown_invitation_answer_is_rejected(app, staff_client, tmp_path):
     path = invite_on_page(staff_client, tmp_path, make_member())
     browser = Browser(app)
@@ -364,6 +370,7 @@ def test_unknown_invitation_answer_is_rejected(app, staff_client, tmp_path):
     assert _snapshot() == before
 
 
+@pytest.mark.variation
 def test_guessing_invitation_tokens_is_rate_limited_with_uniform_responses(app, staff_client, tmp_path):
     path = invite_on_page(staff_client, tmp_path, make_member())
     guesser, other_ip = app.test_client(), {"REMOTE_ADDR": "198.51.100.7"}
@@ -430,6 +437,7 @@ def _client_for_person(app, person):
     return client_for(app, person.id, seat.id)
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("3.4.5")
 def test_invitation_page_does_not_leak_token_through_referrer(app, staff_client, tmp_path):
     """Even requests for the portal's own static files omit the path, which keeps it out of access logs."""
@@ -453,6 +461,7 @@ def _list_messages():
         return session.scalars(select(Message)).all()
 
 
+@pytest.mark.variation
 @pytest.mark.asvs("14.2.4")
 @pytest.mark.parametrize("end", ["sent", "failed", "withdrawn", "bounced"])
 def test_outbox_encrypts_invitation_link_and_wipes_it_when_finished(mizuki, inbox, end):
@@ -495,6 +504,7 @@ def _reject_all_mail(reply):
     mailer.configure_mailer(replace(mailer.get_mailer(), backend=Backend()))
 
 
+@pytest.mark.variation
 def test_revoking_invitation_wipes_link_from_queued_reminder(mizuki, inbox):
     invite(mizuki)
     deliver_due(AT)

@@ -220,7 +220,6 @@ def test_signed_in_user_cannot_create_account_from_anothers_invitation(mizuki, i
         )
 
 
-@pytest.mark.variation
 def test_signatory_invited_by_manager_is_unverified(mizuki, inbox):
     manager = make_person("boss@mizuki.example")
     give_seat(manager, mizuki, Role.manager)
@@ -238,7 +237,6 @@ def test_manager_cannot_invite_own_email_address(mizuki, inbox):
         invite(mizuki, act, email="BOSS@mizuki.example")
 
 
-@pytest.mark.variation
 def test_invitation_permissions_are_limited_by_role_and_member(mizuki, inbox):
     other = make_member("b", "B", "", "")
     manager = make_actor(Role.manager, member_id=mizuki.id, at=AT)

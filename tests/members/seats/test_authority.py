@@ -38,8 +38,14 @@ def actor_for(person, *roles):
 # --- staff seats ----------------------------------------------------------------------------------
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("role", [Role.officer, Role.auditor, Role.administrator])
+@pytest.mark.parametrize(
+    "role",
+    [
+        Role.officer,
+        pytest.param(Role.auditor, marks=pytest.mark.variation),
+        pytest.param(Role.administrator, marks=pytest.mark.variation),
+    ],
+)
 def test_case_manager_cannot_manage_staff_seats(database, role):
     give_seat(make_person("first@alliance.example"), None, Role.administrator)
     seat = give_seat(make_person(), None, role)
@@ -56,7 +62,6 @@ def test_case_manager_cannot_manage_staff_seats(database, role):
     assert load_seat(seat.id).ended_at == AT
 
 
-@pytest.mark.variation
 def test_case_manager_cannot_resend_or_revoke_staff_invitations(database, inbox):
     db.run(members.set_association, system_actor(AT), **ASSOCIATION)
     invitation = db.run(
@@ -114,7 +119,6 @@ def test_renamed_signatory_loses_role_until_verified_again(database, inbox):
     assert (claim.basis, len(claim.evidence)) == (verified.standing.basis, 1)
 
 
-@pytest.mark.variation
 def test_renamed_officer_loses_role_until_name_is_restored(database):
     person = make_person(name="空木 誠")
     seat = give_seat(person, None, Role.officer, Role.auditor)
@@ -124,7 +128,6 @@ def test_renamed_officer_loses_role_until_name_is_restored(database):
     assert load_seat(seat.id).roles == {Role.officer, Role.auditor}
 
 
-@pytest.mark.variation
 def test_signatory_accepting_under_different_name_is_unverified(database, inbox):
     """Staff verified the name in the invitation, not the name that the invitee enters."""
     db.run(members.set_association, system_actor(AT), **ASSOCIATION)

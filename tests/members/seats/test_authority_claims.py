@@ -90,7 +90,6 @@ def reload_claim(act, view):
 # --- normal flow ---------------------------------------------------------------------------------
 
 
-@pytest.mark.variation
 def test_signatory_role_starts_on_verification_and_ends_on_withdrawal(world):
     pending = submit_claim(world.manager, world.seat)
     assert (pending.state, pending.seat.roles) == ("claimed", {Role.viewer})
@@ -179,7 +178,6 @@ def test_rejecting_claim_requires_reason_and_keeps_verified_authority(world):
     assert Role.signatory in world.load_seat().roles
 
 
-@pytest.mark.variation
 def test_claim_by_staff_must_be_verified_by_another_staff_user(world):
     claim = submit_claim(world.staff, world.seat)
     with pytest.raises(Forbidden):
@@ -204,14 +202,12 @@ def test_officer_claim_needs_administrator_and_different_verifier(world):
 # --- hostile ----------------------------------------------------------------------------------------
 
 
-@pytest.mark.variation
 def test_manager_cannot_claim_authority_for_own_seat(world):
     with pytest.raises(Forbidden):
         submit_claim(world.manager, world.boss_seat)
     assert world.load_seat(world.boss_seat).granted == {Role.manager}
 
 
-@pytest.mark.variation
 def test_user_cannot_claim_authority_for_own_seat_at_another_member(world):
     other = make_member("b", "B Inc.", "", "")
     other_seat = give_seat(world.boss, other, Role.viewer)
@@ -224,7 +220,6 @@ def test_user_cannot_claim_authority_for_own_seat_at_another_member(world):
         submit_claim(as_staff, other_seat)
 
 
-@pytest.mark.variation
 def test_manager_cannot_claim_authority_for_account_with_same_name(world):
     namesake = make_person("ichiro@private.example", "社長　一郎")
     seat = give_seat(namesake, world.member, Role.viewer)
@@ -232,7 +227,6 @@ def test_manager_cannot_claim_authority_for_account_with_same_name(world):
         submit_claim(world.manager, seat)
 
 
-@pytest.mark.variation
 def test_claim_for_invitee_with_claimants_name_cannot_be_verified(world):
     db.run(
         members.set_association,
@@ -282,7 +276,6 @@ def test_member_users_cannot_verify_or_reject_claims(world):
     assert world.load_seat().roles == {Role.viewer}
 
 
-@pytest.mark.variation
 def test_staff_user_cannot_verify_claim_for_own_member_seat(world):
     seat = give_seat(world.second, world.member, Role.viewer)
     claim = submit_claim(world.manager, seat)
@@ -304,7 +297,6 @@ def test_database_requires_verifier_who_is_not_the_claimant(world):
         session.execute(sa.update(Authority).where(Authority.id == claim.id).values(state="verified"))
 
 
-@pytest.mark.variation
 def test_replaced_claim_cannot_be_verified(world):
     older = submit_claim(world.manager, world.seat, words="Director")
     newer = submit_claim(world.manager, world.seat, words="Emperor")
@@ -317,7 +309,6 @@ def test_replaced_claim_cannot_be_verified(world):
     assert verify_claim(world.staff, newer).seat.authority == "Emperor"
 
 
-@pytest.mark.variation
 def test_name_change_during_review_makes_claim_verification_stale(world):
     claim = submit_claim(world.manager, world.seat)
     db.run(identity.edit_account, actor_for(world.clerk), name="Somebody Else", language="ja")
@@ -329,7 +320,6 @@ def test_name_change_during_review_makes_claim_verification_stale(world):
     assert world.load_seat().roles == {Role.viewer}
 
 
-@pytest.mark.variation
 def test_authority_expires_without_restoring_replaced_authority(world):
     end = AT + timedelta(days=10)
     older = make_verified_claim(world.seat, world.manager, world.staff, words="for good")
@@ -437,7 +427,6 @@ def test_database_rejects_changing_or_deleting_evidence(world):
             session.execute(statement.where(AuthorityFile.authority_id == claim.id))
 
 
-@pytest.mark.variation
 def test_grant_roles_cannot_add_signatory_or_officer_without_claim(world):
     for act in (world.manager, world.staff):
         with pytest.raises(Conflict, match="request verification of the user’s signing authority"):
@@ -447,7 +436,6 @@ def test_grant_roles_cannot_add_signatory_or_officer_without_claim(world):
         db.run(members.grant_roles, world.staff, seat_id=seat.id, roles=[Role.auditor, Role.officer])
 
 
-@pytest.mark.variation
 def test_removed_signatory_role_needs_new_verification_to_return(world):
     make_verified_claim(world.seat, world.manager, world.staff)
     grant = start_test_session(world.clerk.id, world.seat.id, at=AT)
@@ -460,7 +448,6 @@ def test_removed_signatory_role_needs_new_verification_to_return(world):
     assert world.load_seat().roles == {Role.viewer}
 
 
-@pytest.mark.variation
 def test_authority_cannot_be_claimed_or_verified_for_ended_seat(world):
     claim = submit_claim(world.manager, world.seat)
     db.run(members.end_seat, world.manager, seat_id=world.seat.id)
@@ -474,7 +461,6 @@ def test_authority_cannot_be_claimed_or_verified_for_ended_seat(world):
     assert new_seat.standing is None
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("8.2.1", "8.2.2", "8.3.1")
 def test_verifying_claim_requires_fresh_step_up_for_that_claim(world):
     first = submit_claim(world.manager, world.seat)
@@ -492,7 +478,6 @@ def test_verifying_claim_requires_fresh_step_up_for_that_claim(world):
     assert verify_claim(replace(world.staff, proof=proof), first).state == "verified"
 
 
-@pytest.mark.variation
 def test_withdrawing_authority_requires_reason_and_ends_sessions(world):
     verified = make_verified_claim(world.seat, world.manager, world.staff)
     grant = start_test_session(world.clerk.id, world.seat.id, at=AT)

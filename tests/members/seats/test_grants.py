@@ -74,7 +74,6 @@ def assert_step_up_required(use_case, act, *proofs: StepUpProof | None, **argume
 EXPIRED_AT = AT - STEP_UP_MAX_AGE - timedelta(seconds=1)
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("7.5.3", "8.2.1")
 def test_inviting_requires_step_up_bound_to_address_member_and_roles(mizuki):
     act = manager_of(mizuki)
@@ -126,7 +125,6 @@ def test_bulk_invitation_requires_step_up_bound_to_preview(mizuki):
     assert len(db.run(members.invite_many, with_proof(act, proof(binding)), **arguments)) == 2
 
 
-@pytest.mark.variation
 def test_correcting_invitation_requires_step_up_bound_to_new_address(mizuki):
     act = manager_of(mizuki)
     invitation = invite(mizuki, roles=[Role.viewer])
@@ -164,7 +162,6 @@ def test_inviting_referred_colleague_requires_step_up_bound_to_colleague(mizuki,
     )
 
 
-@pytest.mark.variation
 def test_handover_role_change_and_ending_seat_each_need_own_step_up(mizuki):
     act = manager_of(mizuki)
     seat = give_seat(make_person(AYA), mizuki, Role.viewer)

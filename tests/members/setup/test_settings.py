@@ -86,7 +86,6 @@ def test_changing_the_assurance_level_is_confirmed_and_logged(browser):
     assert entry.content["payload"] == {"from": "standard", "to": "strict"}
 
 
-@pytest.mark.variation
 def test_only_an_administrator_changes_the_assurance_level(admin):
     with pytest.raises(Forbidden):
         db.run(members.change_assurance, add_staff("k@a.example", Role.case_manager), level=Assurance.strict)

@@ -103,7 +103,6 @@ def test_signoff_and_countersignature_record_displayed_frame_digest(scenario):
     assert act["shown"] == {"revision": scenario.round.revision_digest, "frame": scenario.round.frame_digest}
 
 
-@pytest.mark.variation
 def test_signing_or_countersigning_with_wrong_frame_digest_is_rejected(scenario):
     scenario.open()
     with pytest.raises(StaleDataError, match="the exhibits or the order of signatories"):
@@ -122,7 +121,6 @@ def test_signing_or_countersigning_with_wrong_frame_digest_is_rejected(scenario)
 # --- Lost permissions ---
 
 
-@pytest.mark.variation
 def test_user_whose_seat_ended_cannot_sign_withdraw_or_countersign(scenario):
     scenario.open()
     member_id = scenario.member_ids[0]
@@ -166,7 +164,6 @@ def test_leaving_campaign_and_opening_round_lock_same_campaign_row(scenario, mon
 # --- Reservations ---
 
 
-@pytest.mark.variation
 def test_lifting_reservation_requires_digest_of_latest_reply(scenario):
     scenario.open()
     reservation = scenario.sign(
@@ -189,7 +186,6 @@ def test_lifting_reservation_requires_digest_of_latest_reply(scenario):
 # --- Abandoning and cancellation reasons ---
 
 
-@pytest.mark.variation
 def test_numbered_letter_cannot_be_abandoned(scenario):
     scenario.open()
     scenario.carry()

@@ -15,7 +15,7 @@ from portal.signoffs.models import Signoff
 from portal.signoffs.voiding.service import void_approval
 from tests.signoffs.scenario import AT, CONSENTS, make_answer
 
-pytestmark = [pytest.mark.variation, pytest.mark.both_databases]
+pytestmark = pytest.mark.both_databases
 UNNAMED = CONSENTS | {"naming": "unnamed", "listing": "withheld"}
 
 
@@ -65,6 +65,7 @@ def test_merged_records_narrow_choice_until_company_signs_again(scenario):
     assert get_naming(scenario) == "public"
 
 
+@pytest.mark.variation
 def test_answer_stored_last_counts_even_if_its_request_started_first(scenario):
     scenario.sign(0, at=AT + timedelta(seconds=1))
     scenario.sign(0, consents=UNNAMED)

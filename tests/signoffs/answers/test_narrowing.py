@@ -34,7 +34,6 @@ def narrow_first(scenario):
     db.run(lambda session, _act: session.add(merge), scenario.staff)
 
 
-@pytest.mark.variation
 def test_later_choice_applies_to_other_members_officer_and_letter_but_not_to_receipt(scenario):
     sign_all(scenario)
     first, second, _ = scenario.member_ids

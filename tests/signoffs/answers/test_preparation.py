@@ -109,7 +109,6 @@ def test_two_person_rule_requires_unchanged_answer_prepared_by_colleague(voting)
     assert voting.withdraw(0)
 
 
-@pytest.mark.variation
 def test_two_person_rule_treats_accounts_with_same_name_as_one_person(voting):
     set_two_person_rule(voting)
     signatory = voting.signatories[voting.member_ids[0]]
@@ -120,7 +119,6 @@ def test_two_person_rule_treats_accounts_with_same_name_as_one_person(voting):
     assert voting.sign(0).document["act"]["prepared"] is None
 
 
-@pytest.mark.variation
 def test_prepared_answer_cannot_be_signed_after_works_list_changes(voting):
     set_two_person_rule(voting)
     clerk = add_colleague(voting, Role.manager)
@@ -146,7 +144,6 @@ def test_signatorys_own_preparation_supersedes_colleagues(voting):
         voting.sign(0)
 
 
-@pytest.mark.variation
 def test_preparing_answer_is_rejected_if_invalid_stale_unauthorized_or_late(voting):
     clerk = add_colleague(voting, Role.contributor)
     with pytest.raises(ValidationError):

@@ -141,7 +141,6 @@ def test_reservation_cannot_be_lifted_or_answered_after_countersigning(scenario)
             attempt()
 
 
-@pytest.mark.variation
 def test_reservation_cannot_be_answered_after_vote_lapses(scenario):
     """Otherwise the member would be asked to lift a reservation that can no longer be lifted."""
     scenario.open()

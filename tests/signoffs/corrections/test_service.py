@@ -63,7 +63,6 @@ def corrected(scenario):
     return scenario
 
 
-@pytest.mark.variation
 @pytest.mark.both_databases
 def test_approval_allowing_corrections_counts_after_objection_period(corrected):
     assert not corrected.round.superseded
@@ -148,7 +147,6 @@ def test_member_in_objection_period_is_not_reminded(corrected):
     assert (result.sent, result.answered) == (2, 1)
 
 
-@pytest.mark.variation
 def test_round_cannot_close_during_objection_period(corrected):
     corrected.sign(2)  # Meets the quorum.
     with pytest.raises(Conflict, match="can still object"):
@@ -182,7 +180,6 @@ def test_cached_board_count_changes_when_objection_period_ends(corrected):
     ]
 
 
-@pytest.mark.variation
 def test_correction_must_be_confirmed_by_second_person_with_step_up(scenario):
     scenario.open()
     correction, colleague = propose(scenario), add_second_staff_user(scenario)
@@ -199,7 +196,6 @@ def test_correction_must_be_confirmed_by_second_person_with_step_up(scenario):
         session.execute(sa.insert(Amendment).values(row))
 
 
-@pytest.mark.variation
 def test_correction_cannot_be_confirmed_by_account_with_proposers_name(scenario):
     scenario.open()
     with pytest.raises(Forbidden, match="a colleague must confirm"):
@@ -238,7 +234,6 @@ def test_correction_rejects_meaning_changes_and_requires_review_of_wording(scena
     assert scenario.now().amendments == ()
 
 
-@pytest.mark.variation
 def test_confirming_correction_needs_open_vote_that_outlasts_objection_period(scenario):
     scenario.open()
     correction, colleague = propose(scenario), add_second_staff_user(scenario)

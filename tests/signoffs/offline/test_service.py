@@ -65,7 +65,6 @@ def count_rows(model):
         return session.scalar(sa.select(sa.func.count()).select_from(model))
 
 
-@pytest.mark.variation
 def test_offline_answer_counts_only_after_second_person_confirms(voting):
     entry = record_answer(voting)
     assert (entry.state, get_current_signoffs(voting)) == ("waiting", {})
@@ -135,7 +134,6 @@ def test_direct_answer_wins_over_concurrent_offline_confirmation(voting):
     assert (signoff.decision, signoff.recorded) == ("decline", None)
 
 
-@pytest.mark.variation
 def test_recorder_cannot_confirm_own_offline_entry(voting):
     entry = record_answer(voting)
     recorder = replace(voting.at(voting.staff, LATER), person_name="First")
@@ -148,7 +146,6 @@ def test_recorder_cannot_confirm_own_offline_entry(voting):
     assert get_current_signoffs(voting) == {}
 
 
-@pytest.mark.variation
 def test_staff_cannot_handle_offline_answer_of_own_company_or_given_by_themselves(voting):
     entry = record_answer(voting)
     dual_user = add_user("Both")
@@ -176,15 +173,21 @@ def test_offline_answer_needs_staff_role_to_record_and_step_up_to_confirm(voting
         record_answer(voting, act=voting.signatories[voting.member_ids[0]])
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("field", ["revision", "submission", "consents", "frame"])
+@pytest.mark.parametrize(
+    "field",
+    [
+        "revision",
+        pytest.param("submission", marks=pytest.mark.variation),
+        pytest.param("consents", marks=pytest.mark.variation),
+        pytest.param("frame", marks=pytest.mark.variation),
+    ],
+)
 def test_recording_offline_answer_with_stale_digest_is_rejected(voting, field):
     wrong = replace(voting.shown(voting.member_ids[0]), **{field: "sha256:" + "0" * 64})
     with pytest.raises(StaleDataError):
         record_answer(voting, shown=wrong)
 
 
-@pytest.mark.variation
 def test_confirming_offline_answer_after_works_list_changed_is_rejected(voting):
     entry = record_answer(voting)
     voting.submissions[voting.member_ids[0]] = make_submission(7)
@@ -193,7 +196,6 @@ def test_confirming_offline_answer_after_works_list_changed_is_rejected(voting):
     assert get_current_signoffs(voting) == {}
 
 
-@pytest.mark.variation
 def test_offline_answer_cannot_replace_direct_answer(voting):
     entry = record_answer(voting)
     voting.sign(0, "decline", reason="No.", at=LATER)
@@ -270,14 +272,12 @@ def test_incomplete_invalid_or_duplicate_offline_answer_is_rejected(voting):
         record_answer(voting)
 
 
-@pytest.mark.variation
 def test_offline_answer_for_member_not_on_roll_is_rejected(voting):
     voting.member_ids.append(new_id())
     with pytest.raises(NotFound, match="not asked to sign this letter"):
         record_answer(voting, 3)
 
 
-@pytest.mark.variation
 def test_offline_answer_cannot_be_confirmed_after_vote_is_cancelled(voting):
     entry = record_answer(voting)
     db.run(signoffs.cancel_round, voting.staff, round_id=voting.round.id, reason="x")
@@ -314,7 +314,6 @@ def test_offline_answer_is_emailed_to_contact_address_if_company_has_no_users(vo
     assert [email.recipient for email in list_emails("signoffs/recorded")] == ["legal0@example.example"]
 
 
-@pytest.mark.variation
 def test_offline_answer_stores_given_consents(voting):
     signoff = confirm(voting, record_answer(voting, consents=CONSENTS)).signoff
     assert signoff.consents.as_json() == CONSENTS
@@ -343,9 +342,13 @@ def test_notice_names_the_added_list_that_went_with_a_signature(voting, decision
     assert ("(2 works)" in " ".join(read_emails("signoffs/recorded")[0].split())) == (decision == "approve")
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
-    ("title", "with_list", "count"), [("Sun", False, 1), ("Moon", False, 0), ("Moon", None, 1)]
+    ("title", "with_list", "count"),
+    [
+        pytest.param("Sun", False, 1, marks=pytest.mark.variation),
+        ("Moon", False, 0),
+        pytest.param("Moon", None, 1, marks=pytest.mark.variation),
+    ],
 )
 def test_later_list_from_staff_is_covered_if_unchanged_or_not_asked_about(voting, title, with_list, count):
     scope = {"campaign_id": voting.campaign_id, "member_id": voting.member_ids[0]}

@@ -49,7 +49,6 @@ def test_receipt_proof_verifies_offline_and_log_entry_reveals_nothing(scenario, 
         assert secret not in entry.decode()
 
 
-@pytest.mark.variation
 def test_receipt_proof_is_not_available_to_another_member(scenario, key, logged_signoff):
     _signatory, receipt = logged_signoff
     with pytest.raises(NotFound):

@@ -107,7 +107,6 @@ def test_code_session_is_anonymous_outside_endpoint_allowlist(app, vote):
         assert asks_to_sign_in(client.get(path)), path
 
 
-@pytest.mark.variation
 def test_code_session_cannot_access_other_campaign_or_company(app, vote):
     other_receipt = db.run(
         signoffs.submit_signoff,
@@ -139,7 +138,6 @@ def test_code_session_cannot_see_task_of_another_campaign(app, vote):
     assert db.read(tasks.list_unseen_tasks, act) == ()
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("change", ["revoke", "second factor"])
 def test_code_session_ends_on_revocation_or_second_factor_enrolment(app, vote, change):
     session_grant = start_code_session(send_request(vote))
@@ -150,7 +148,6 @@ def test_code_session_ends_on_revocation_or_second_factor_enrolment(app, vote, c
     assert asks_to_sign_in(client_with(app, session_grant).get(f"/rounds/{vote.round.id}/sign"))
 
 
-@pytest.mark.variation
 def test_revoking_request_rejects_answer_in_flight(app, vote):
     act = get_signer_actor(app, vote, send_request(vote))
     db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
@@ -159,7 +156,6 @@ def test_revoking_request_rejects_answer_in_flight(app, vote):
         db.run(signoffs.submit_signoff, act, **answer(vote))
 
 
-@pytest.mark.variation
 def test_code_session_actor_cannot_sign_in_new_round(app, vote):
     act = get_signer_actor(app, vote, send_request(vote))
     db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
@@ -168,7 +164,6 @@ def test_code_session_actor_cannot_sign_in_new_round(app, vote):
         db.run(signoffs.submit_signoff, act, **answer(open_vote(vote)))
 
 
-@pytest.mark.variation
 def test_works_delegate_cannot_sign_and_loses_access_when_signer_is_replaced(app, vote):
     token = send_request(
         vote,
@@ -231,7 +226,6 @@ def test_code_user_gets_password_by_invitation_but_not_by_reset(app, vote):
         invite_and_accept(1)
 
 
-@pytest.mark.variation
 def test_invitation_cannot_take_over_passwordless_account_with_seat(vote):
     seat = db.read(lambda s, _act: members.list_active_seats(s, vote.member_ids[1]), vote.staff)[0]
     invitee = {"email": seat.email, "name": "Kana Mori", "roles": [Role.viewer]}
@@ -241,7 +235,6 @@ def test_invitation_cannot_take_over_passwordless_account_with_seat(vote):
         db.run(members.accept_invitation, anonymous_actor(), token=token, password=PASSWORD)
 
 
-@pytest.mark.variation
 def test_password_session_gets_signer_role_only_for_requested_email_address(app, vote):
     token = send_request(vote)
     for email, expected in ((EMAIL, {Role.signatory}), ("forwarded@company.example", set())):
@@ -297,7 +290,6 @@ def test_staff_user_signing_for_company_regains_staff_seat_on_other_pages(app, v
     assert client.get(page).status_code == 404
 
 
-@pytest.mark.variation
 def test_signed_list_stays_locked_during_an_objection_period(app, vote):
     sign(vote, get_signer_actor(app, vote, send_request(vote)))
     token = send_request(vote, "works@company.example", use_case=requests.request_works)

@@ -51,7 +51,6 @@ def test_assurance_defaults_to_strict(app, draft):
     assert find_proof(app, draft, path="/members") is None
 
 
-@pytest.mark.variation
 def test_strict_campaign_overrides_standard_installation(app, draft):
     campaign = db.read(campaigns.get_campaign, draft.staff, draft.campaign_id)
     fields = {name: getattr(campaign, name) for name in ("title", "addressee", "summary", "order_rule")}
@@ -61,14 +60,12 @@ def test_strict_campaign_overrides_standard_installation(app, draft):
     assert find_proof(app, draft, path="/members") is not None
 
 
-@pytest.mark.variation
 def test_assurance_level_is_frozen_when_round_opens(app, draft):
     open_vote(draft, "strict")
     configure(assurance="standard")
     assert find_proof(app, draft) is None
 
 
-@pytest.mark.variation
 def test_sign_in_replaces_step_up_for_15_minutes_at_standard(app, vote):
     assert find_proof(app, vote, minutes=14).from_sign_in
     assert find_proof(app, vote, minutes=16) is None
@@ -86,7 +83,6 @@ def test_evidence_omits_step_up_when_recent_sign_in_was_used(vote):
     assert "authority_verified_by" not in printed
 
 
-@pytest.mark.variation
 def test_staff_need_a_second_factor_at_standard(app, vote):
     grant = db.run(identity.open_session, anonymous_actor(), person_id=vote.staff.person_id, factors=[])
     assert client_with(app, grant).get("/members").location.startswith("/account/second-factor")
@@ -97,7 +93,6 @@ def test_sole_staff_user_confirms_own_correction_at_standard(vote):
     assert corrections.confirm(vote, corrections.propose(vote), vote.staff).number == 1
 
 
-@pytest.mark.variation
 def test_second_person_is_needed_at_strict_or_when_colleague_exists(vote):
     def needs_two(frame):
         return db.read(needs_second_person, vote.staff, frame=frame, permission=Permission.answer_confirm)
@@ -111,7 +106,6 @@ def test_second_person_is_needed_at_strict_or_when_colleague_exists(vote):
         corrections.confirm(vote, corrections.propose(vote), vote.staff)
 
 
-@pytest.mark.variation
 def test_signature_request_at_strict_is_invitation_with_step_up_and_enrolment(app, draft):
     vote = open_vote(draft, "strict")
     with pytest.raises(StepUpRequiredError):
@@ -127,7 +121,6 @@ def test_signature_request_at_strict_is_invitation_with_step_up_and_enrolment(ap
     assert client.get(f"/sign/{token}", follow_redirects=True).request.path == "/account/second-factor"
 
 
-@pytest.mark.variation
 def test_revoking_a_strict_request_revokes_its_invitation(draft):
     token = send_request(open_vote(draft, "strict"))
     manage(draft, requests.revoke_request)

@@ -89,7 +89,6 @@ def test_links_and_codes_are_stored_hashed(vote):
     assert sha256(code.encode()).hexdigest() not in stored
 
 
-@pytest.mark.variation
 def test_personal_link_expires_30_days_after_deadline(vote):
     token = send_request(vote)
     assert open_link(token, days=32)
@@ -97,8 +96,9 @@ def test_personal_link_expires_30_days_after_deadline(vote):
         open_link(token, days=34)
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("change", ["revoke", "resend", "replace", "erase"])
+@pytest.mark.parametrize(
+    "change", ["revoke", "resend", "replace", pytest.param("erase", marks=pytest.mark.variation)]
+)
 def test_revoked_link_and_its_code_are_rejected(vote, change):
     token = send_request(vote)
     code = get_code(token)
@@ -124,7 +124,6 @@ def test_reminder_adds_link_and_earlier_link_stays_valid(vote):
     assert open_link(first).id == open_link(latest_token()).id
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("6.5.1", "6.6.2")
 @pytest.mark.both_databases
 def test_emailed_code_is_single_use_short_lived_and_bound_to_link(vote):
@@ -144,9 +143,8 @@ def test_emailed_code_is_single_use_short_lived_and_bound_to_link(vote):
         use_code(token, code)
 
 
-@pytest.mark.variation
 @pytest.mark.both_databases
-@pytest.mark.parametrize("used", [1, 3])
+@pytest.mark.parametrize("used", [1, pytest.param(3, marks=pytest.mark.variation)])
 def test_fourth_code_ends_the_oldest_and_using_one_ends_all(vote, distinct_codes, used):
     token = send_request(vote)
     sent = [get_code(token, minutes=minutes) for minutes in (0, 1, 2, 8)]
@@ -193,7 +191,6 @@ def test_code_stored_by_version_0_5_works_after_another_is_sent(vote):
     assert use_code(token, "123456")
 
 
-@pytest.mark.variation
 def test_new_code_does_not_reset_wrong_guesses(vote, monkeypatch):
     monkeypatch.setattr(codes, "MAX_WRONG_CODES", 2)
     token, sent = send_request(vote), []
@@ -206,7 +203,6 @@ def test_new_code_does_not_reset_wrong_guesses(vote, monkeypatch):
             use_code(token, code)
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("6.6.3")
 @pytest.mark.both_databases
 def test_code_guesses_are_rate_limited(vote):
@@ -252,7 +248,6 @@ def test_code_requests_are_rate_limited(vote):
         db.run(requests.send_code, act, token=token)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("reason", ["second factor", "everyone", "provider", "linked", "disabled"])
 def test_emailed_code_is_rejected_if_account_needs_stronger_sign_in_or_is_disabled(vote, reason):
     person, token = create_account(), send_request(vote)
@@ -276,7 +271,6 @@ def test_emailed_code_is_rejected_if_account_needs_stronger_sign_in_or_is_disabl
             attempt()
 
 
-@pytest.mark.variation
 def test_emailed_code_is_unavailable_at_strict(draft):
     token = send_request(open_vote(draft, "strict"))
     with pytest.raises(Forbidden):

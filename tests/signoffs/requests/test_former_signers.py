@@ -99,8 +99,9 @@ def test_replaced_account_holder_cannot_act_until_appointed_again(draft, assuran
     vote.withdraw(0)
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("address", [EMAIL, "moved@company.example"])
+@pytest.mark.parametrize(
+    "address", [EMAIL, pytest.param("moved@company.example", marks=pytest.mark.variation)]
+)
 def test_user_invited_only_to_sign_is_removed_when_replaced(draft, address):
     vote = open_vote(draft, "strict")
     person_id = enrol(vote)
@@ -159,7 +160,6 @@ def test_removed_user_loses_links_and_emails(app, draft, depart):
     assert f"/signers/{seat.member_id}" in status.text
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("is_signer", [True, False])
 def test_removal_at_standard_assurance_ends_only_the_users_own_request(app, draft, is_signer):
     vote = open_vote(draft)

@@ -54,7 +54,6 @@ def update(model, *where, **values):
     db.run(lambda session, _act: session.execute(statement).close(), visitor())
 
 
-@pytest.mark.variation
 def test_code_has_ten_digits_and_works_once_for_ten_minutes_for_its_browser_and_address(vote):
     send_request(vote)
     send_request(vote, "other@company.example", member=1)
@@ -86,7 +85,6 @@ def test_browser_has_three_live_codes_and_using_one_ends_all(vote):
     assert mailbox.sign_in(visitor(), **elsewhere)
 
 
-@pytest.mark.variation
 def test_twenty_wrong_guesses_lock_the_address_for_a_day_but_not_its_link(vote):
     token = send_request(vote)
     for number in range(20):
@@ -101,8 +99,9 @@ def test_twenty_wrong_guesses_lock_the_address_for_a_day_but_not_its_link(vote):
     assert sign_in(hours=25)
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize(("email", "sent"), [(EMAIL, 10), ("unknown@company.example", 0)])
+@pytest.mark.parametrize(
+    ("email", "sent"), [(EMAIL, 10), pytest.param("unknown@company.example", 0, marks=pytest.mark.variation)]
+)
 def test_any_address_allows_ten_unused_codes_a_day(vote, email, sent):
     token = send_request(vote)
     for number in range(10):
@@ -132,8 +131,14 @@ def test_one_network_is_slowed_down_without_blocking_another(vote, attempt, emai
     attempt(email.format(allowed), replace(act, address="203.0.113.9"))
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("reason", ["second factor", "everyone", "provider"])
+@pytest.mark.parametrize(
+    "reason",
+    [
+        "second factor",
+        pytest.param("everyone", marks=pytest.mark.variation),
+        pytest.param("provider", marks=pytest.mark.variation),
+    ],
+)
 def test_code_does_not_bypass_stronger_sign_in(vote, reason):
     person, member_id = create_account(), vote.member_ids[0]
     send_request(vote)
@@ -160,7 +165,6 @@ def test_contact_signs_in_but_reaches_no_strict_case(draft):
     assert list_companies(sign_in()) == []
 
 
-@pytest.mark.variation
 def test_no_code_for_revoked_signer_or_former_members_contact(vote):
     send_request(vote)
     manage(vote, requests.revoke_request)
@@ -168,7 +172,6 @@ def test_no_code_for_revoked_signer_or_former_members_contact(vote):
     assert ask()["code"] is None
 
 
-@pytest.mark.variation
 def test_colleague_who_provides_works_gets_no_code(vote):
     send_request(vote)
     db.run(lambda session, _: clear_appointee(session, vote.member_ids[0], EMAIL), vote.staff)
@@ -176,7 +179,6 @@ def test_colleague_who_provides_works_gets_no_code(vote):
     assert ask()["code"] is None
 
 
-@pytest.mark.variation
 def test_lookalike_domain_reaches_only_its_own_case(vote):
     send_request(vote, "legal@strasse.example")
     send_request(vote, "legal@straße.example", member=1)
@@ -184,8 +186,7 @@ def test_lookalike_domain_reaches_only_its_own_case(vote):
     assert ask("legal@straße.example")["code"] is None
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("replaced", ["signer", "links"])
+@pytest.mark.parametrize("replaced", ["signer", pytest.param("links", marks=pytest.mark.variation)])
 def test_replacement_ends_access_to_that_company_only(vote, replaced):
     send_request(vote)
     send_request(vote, member=1)
@@ -209,7 +210,6 @@ def test_session_acts_after_link_has_expired(vote):
     assert db.read(links.find_unexpired_request_id, act, token) is None
 
 
-@pytest.mark.variation
 def test_password_session_needs_the_link_for_a_company_without_its_seat(vote):
     send_request(vote)
     factors = [Factor(FactorKind.password, visitor().at)]

@@ -183,8 +183,14 @@ def test_round_freezes_coalition_examples_and_preview_warns_of_unknown_ones(voti
     assert frozen["flagships"][1]["works"] == [{"title": "作品1", "titles": {}}]
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("visibility", ["nothing", "counts", "names"])
+@pytest.mark.parametrize(
+    "visibility",
+    [
+        "nothing",
+        pytest.param("counts", marks=pytest.mark.variation),
+        pytest.param("names", marks=pytest.mark.variation),
+    ],
+)
 def test_coalition_preview_for_member_respects_vote_visibility(voting, visibility):
     from portal.signoffs.models import Visibility
 
@@ -198,8 +204,7 @@ def test_coalition_preview_for_member_respects_vote_visibility(voting, visibilit
     assert ("in animation" in text) == (visibility == "names")
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("naming", ["addressee", "unnamed"])
+@pytest.mark.parametrize("naming", ["addressee", pytest.param("unnamed", marks=pytest.mark.variation)])
 def test_coalition_preview_for_member_omits_members_not_named_publicly(voting, naming):
     voting.open(visibility="names")
     voting.sign(1, consents=CONSENTS | {"naming": naming})

@@ -115,7 +115,6 @@ def test_extending_from_stale_deadline_is_rejected(scenario):
     assert len(list_extensions(scenario)) == 1
 
 
-@pytest.mark.variation
 def test_expired_vote_cannot_be_extended(scenario):
     scenario.open()
     with pytest.raises(Conflict):
@@ -126,7 +125,6 @@ def test_expired_vote_cannot_be_extended(scenario):
         extend(scenario)
 
 
-@pytest.mark.variation
 def test_vote_on_superseded_revision_cannot_be_extended(scenario):
     scenario.open()
     publish_new_revision(scenario)

@@ -11,7 +11,7 @@ from tests.support.queued_mail import list_mail
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.round_progress import MAJORITY_OF_ANSWERS, run_worker
 
-pytestmark = [pytest.mark.variation, pytest.mark.both_databases]
+pytestmark = pytest.mark.both_databases
 
 site = voting_site.site  # the fixture
 
@@ -28,7 +28,7 @@ def test_round_cannot_close_while_share_of_answers_is_only_provisional(site):
     assert scenario.carry(1).state == "carried"
 
 
-@pytest.mark.parametrize("decision", ["abstain", "decline"])
+@pytest.mark.parametrize("decision", [pytest.param("abstain", marks=pytest.mark.variation), "decline"])
 def test_only_an_approval_can_be_withdrawn_from_a_carried_round(site, decision):
     scenario = site.scenario
     condition = {"kind": "share", "at_least": "1/2", "of": "roll", "by": "members"}

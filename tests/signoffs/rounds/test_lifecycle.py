@@ -92,8 +92,9 @@ def test_resubmitted_signoff_returns_same_receipt(scenario):
     assert scenario.sign(0, key="the-very-same-form") == first  # even when the vote is over
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("field", ["revision", "submission", "consents"])
+@pytest.mark.parametrize(
+    "field", ["revision", pytest.param("submission", marks=pytest.mark.variation), "consents"]
+)
 def test_signoff_with_stale_digest_is_rejected(scenario, field):
     scenario.open()
     shown = scenario.shown(scenario.member_ids[0])
@@ -103,7 +104,6 @@ def test_signoff_with_stale_digest_is_rejected(scenario, field):
         scenario.sign(0, shown=replace(shown, submission=None))
 
 
-@pytest.mark.variation
 def test_signoff_is_rejected_if_works_list_changed_since_display(scenario):
     scenario.open()
     shown = scenario.shown(scenario.member_ids[0])
@@ -114,7 +114,6 @@ def test_signoff_is_rejected_if_works_list_changed_since_display(scenario):
     assert receipt.signoff.works == 7
 
 
-@pytest.mark.variation
 def test_returned_works_list_is_not_bound_to_signoff(scenario):
     scenario.submissions[scenario.member_ids[0]] = make_submission(state="returned")
     scenario.open()
@@ -142,7 +141,6 @@ def test_new_revision_cancels_open_vote(scenario):
     assert ballot.signed_before is not None  # the page shows what changed since then
 
 
-@pytest.mark.variation
 def test_new_revision_after_countersigning_blocks_issue(scenario):
     scenario.open()
     scenario.carry()
@@ -159,7 +157,6 @@ def test_new_revision_after_countersigning_blocks_issue(scenario):
     scenario.open()  # the letter is in drafting, and can be voted on again
 
 
-@pytest.mark.variation
 def test_vote_cannot_open_while_another_is_open_or_carried(scenario):
     scenario.open()
     with pytest.raises(Conflict, match="already out for signature"):
@@ -188,7 +185,6 @@ def test_round_carries_or_lapses_at_deadline_according_to_quorum(scenario):
     assert scenario.now().state is RoundState.carried
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("2.3.1", "2.3.2")
 def test_signoff_at_or_after_deadline_is_rejected(scenario):
     scenario.open()
@@ -287,7 +283,6 @@ def test_withdrawal_after_numbering_does_not_change_frozen_tally(scenario):
         )
 
 
-@pytest.mark.variation
 def test_freezing_letter_rechecks_quorum(scenario, monkeypatch):
     scenario.open("2/3")
     scenario.carry(0, 1)
@@ -302,7 +297,6 @@ def test_freezing_letter_rechecks_quorum(scenario, monkeypatch):
 # --- Reservations ---
 
 
-@pytest.mark.variation
 def test_held_reservation_blocks_closing_until_lifted(scenario):
     scenario.open({"condition": {"kind": "share", "at_least": "1"}, "reservations": "hold"})
     scenario.sign(0)
@@ -341,7 +335,6 @@ def test_held_reservation_blocks_closing_until_lifted(scenario):
     assert current[scenario.member_ids[2]].vote_choice is VoteChoice.approve
 
 
-@pytest.mark.variation
 def test_superseded_reservation_cannot_be_lifted(scenario):
     scenario.open()
     receipt = scenario.sign(
@@ -429,7 +422,6 @@ def test_signing_needs_signatory_on_roll_with_recent_step_up(scenario):
         )
 
 
-@pytest.mark.variation
 @pytest.mark.asvs("8.2.3", "15.3.1")
 def test_member_sees_only_own_answers_by_default(scenario):
     scenario.open()
@@ -451,8 +443,10 @@ def test_member_sees_only_own_answers_by_default(scenario):
             db.read(query, outsider, **kw)
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize(("visibility", "tally", "names"), [("counts", True, 0), ("names", True, 1)])
+@pytest.mark.parametrize(
+    ("visibility", "tally", "names"),
+    [("counts", True, 0), pytest.param("names", True, 1, marks=pytest.mark.variation)],
+)
 @pytest.mark.asvs("8.2.3")
 def test_ballot_shows_tally_and_names_according_to_visibility(scenario, visibility, tally, names):
     scenario.open(visibility=signoffs.Visibility(visibility))
@@ -553,7 +547,6 @@ def test_countersigning_needs_carried_round_current_digest_and_missing_signature
         scenario.countersign(1)
 
 
-@pytest.mark.variation
 def test_member_cannot_leave_campaign_during_open_vote(scenario):
     scenario.open()
     signatory = replace(

@@ -77,7 +77,6 @@ def test_extension_keeps_signatures(short, is_worker_late):
     assert run_jobs(NEW_DEADLINE) == {"countersign"}
 
 
-@pytest.mark.variation
 def test_paused_round_takes_withdrawals_but_no_answers(short):
     run_jobs(DEADLINE)
     for at in (DEADLINE - SECOND, NEXT_DAY):  # The first one waited for the worker's lock.
@@ -98,7 +97,6 @@ def test_ending_is_final_and_emails_members_once(short):
         extend(short)
 
 
-@pytest.mark.variation
 def test_round_ends_after_fourteen_days(short):
     assert run_jobs(LAST_DAY - SECOND) == {"deadline_missed"}
     with pytest.raises(Conflict):

@@ -167,7 +167,6 @@ CHANGES = {
 }
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("changed", CHANGES)
 def test_opening_is_rejected_if_content_changed_since_preview(scenario, changed):
     before = get_preview(scenario, "1").seen
@@ -206,7 +205,6 @@ def test_opening_is_rejected_if_terms_differ_from_preview(scenario, changes):
     scenario.open("1", seen=previewed)
 
 
-@pytest.mark.variation
 def test_vote_cannot_open_without_enough_verified_officers(scenario):
     preview = get_preview(scenario, "1", signoffs.RoundTerms(DEADLINE, officers_needed=3))
     assert not preview.may_open

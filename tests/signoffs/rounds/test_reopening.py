@@ -70,8 +70,7 @@ def test_reopened_round_waits_for_its_deadline_and_asks_the_officers_again(appro
     assert len(approved.freeze().signoffs) == 3
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("is_cancelled", [False, True])
+@pytest.mark.parametrize("is_cancelled", [False, pytest.param(True, marks=pytest.mark.variation)])
 def test_stale_page_cannot_countersign_or_send_back(approved, is_cancelled):
     round_id = reopen(approved).id
     if is_cancelled:
@@ -91,7 +90,6 @@ def test_only_unanswered_companies_are_emailed_and_only_on_request(approved, not
     assert reminders.send_due_reminders(system_actor(DEADLINE)) == notify
 
 
-@pytest.mark.variation
 def test_reopening_needs_permission_a_future_deadline_and_a_closed_round(approved):
     with pytest.raises(Forbidden):
         reopen(approved, approved.officers[0])
@@ -122,7 +120,6 @@ def test_late_decline_can_cost_the_quorum(scenario):
     assert scenario.now().is_paused
 
 
-@pytest.mark.variation
 def test_separation_of_duties_covers_earlier_closings_and_reopenings(scenario):
     configure(officers_apart=True)
     closer, reopener = (replace(scenario.staff, person_id=act.person_id) for act in scenario.officers)

@@ -133,8 +133,16 @@ def test_new_signer_cannot_read_earlier_list_until_staff_offer_it(site):
     assert list_signed_works(site) == {"Moon": "public", "Secret Sequel": "withheld"}
 
 
-@pytest.mark.integration
-@pytest.mark.parametrize("role", ["replaced", "uploader", "other company", "strict", "erased"])
+@pytest.mark.parametrize(
+    "role",
+    [
+        "replaced",
+        pytest.param("uploader", marks=pytest.mark.variation),
+        pytest.param("other company", marks=pytest.mark.variation),
+        pytest.param("strict", marks=pytest.mark.variation),
+        pytest.param("erased", marks=pytest.mark.variation),
+    ],
+)
 def test_only_current_signer_of_a_standard_case_reads_its_list(site, role):
     if role == "replaced":
         send_request(site.scenario, OTHER)
@@ -232,7 +240,6 @@ def test_marked_works_of_a_reused_list_are_shown_before_signing(site, monkeypatc
     assert get_answer(site).works == 2
 
 
-@pytest.mark.variation
 def test_supporter_cannot_read_an_earlier_list(site):
     (request,) = db.read(
         requests.list_requests, site.scenario.staff, round_id=site.scenario.round.id
@@ -248,9 +255,11 @@ def find_offer(site):
     return db.read(find_earlier_list, site.member(0), **scope(site) | {"campaign_id": "0" * 32})
 
 
-@pytest.mark.variation
 @pytest.mark.both_databases
-@pytest.mark.parametrize(("naming", "limit"), [("addressee", "addressee"), ("unnamed", "withheld")])
+@pytest.mark.parametrize(
+    ("naming", "limit"),
+    [pytest.param("addressee", "addressee", marks=pytest.mark.variation), ("unnamed", "withheld")],
+)
 def test_naming_that_hid_the_works_limits_their_reuse(site, naming, limit):
     site.scenario.sign(0, consents=CONSENTS | {"naming": naming, "listing": "public"})
     assert find_offer(site).limit == limit

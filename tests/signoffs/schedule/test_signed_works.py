@@ -112,7 +112,6 @@ def run_jobs(scenario):
     registry.create_worker(Lane.fast).drain(scenario.staff.at)
 
 
-@pytest.mark.variation
 def test_removed_work_is_omitted_and_added_work_needs_new_signature(scenario, schedule):
     submit(scenario, 0, OLD, SECRET)
     scenario.open()
@@ -358,7 +357,6 @@ def carry_with_returned_list(scenario, **terms):
     return submission.id
 
 
-@pytest.mark.variation
 def test_returned_list_is_left_out_until_it_is_submitted_again(scenario, schedule):
     carry_with_returned_list(scenario)
     assert list(schedule()) == [NEW.title]

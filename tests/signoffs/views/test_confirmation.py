@@ -56,8 +56,14 @@ def test_works_list_is_confirmed_after_code_and_answer_input_is_kept(site, round
     assert (answer.consents.corrections, answer.act["evidence"]["authority"]) == (False, "General Counsel")
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize("choice", [{"naming": "unnamed"}, {"listing": "withheld"}, {"corrections": None}])
+@pytest.mark.parametrize(
+    "choice",
+    [
+        {"naming": "unnamed"},
+        pytest.param({"listing": "withheld"}, marks=pytest.mark.variation),
+        pytest.param({"corrections": None}, marks=pytest.mark.variation),
+    ],
+)
 def test_default_consents_do_not_widen_earlier_choice_even_after_decline(site, round_id, choice):
     request_signer(site, round_id)
     sign(open_link(site), **choice)
@@ -99,7 +105,6 @@ def test_confirmation_page_requires_job_title_if_none_was_given(site, round_id):
     assert RECEIPT in page.press("Sign with these details", title="Director").text
 
 
-@pytest.mark.variation
 def test_stale_form_does_not_widen_colleagues_narrower_consent(site, round_id):
     client = site.client(site.member(0))
     page = Page(client, client.get(f"/rounds/{round_id}/sign"))

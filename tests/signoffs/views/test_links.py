@@ -89,7 +89,6 @@ def test_link_without_code_shows_letter_but_no_answers(site, round_id):
     assert not read_secrets("signoffs/code")
 
 
-@pytest.mark.variation
 def test_entering_code_does_not_sign_undisplayed_text_or_works_list(site, round_id):
     signer = request_signer(site, round_id)
     page = signer.start()

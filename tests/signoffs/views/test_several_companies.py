@@ -29,7 +29,6 @@ from tests.support.scenarios.link_signer import EMAIL, get_answer, read_secrets
 from tests.support.sessions import client_for, ensure_authenticator, restore_step_up
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
-pytestmark = pytest.mark.integration
 RECEIPT, ASKS_CODE, WHICH = "Your answer has been recorded.", "Check your email", "Which company"
 CASE_PATHS = ("/rounds/", "/campaigns/", "/drafts/", "/revisions/")
 
@@ -101,6 +100,7 @@ def count_sessions():
     return db.fetch(lambda session: session.scalar(sa.select(sa.func.count()).select_from(SignInSession)))
 
 
+@pytest.mark.integration
 def test_three_companies_take_seven_pages_four_submissions_and_one_code(group):
     pages = [group.open(0)]
     pages.append(pages[-1].press("Approve and sign", title="Counsel", naming="unnamed"))
@@ -122,6 +122,7 @@ def test_three_companies_take_seven_pages_four_submissions_and_one_code(group):
     assert reused == entered | {"request": group.request_ids[2], "entered_for": group.request_ids[0]}
 
 
+@pytest.mark.integration
 def test_code_opens_no_company_without_its_link(group):
     receipt = sign(group.open(0))
     page = receipt.open(f"/rounds/{group.round_id}/sign?signer={group.request_ids[1]}")
@@ -130,6 +131,7 @@ def test_code_opens_no_company_without_its_link(group):
     assert ASKS_CODE in group.approve(1).text
 
 
+@pytest.mark.integration
 def test_fifteen_minutes_run_from_the_code_that_was_entered(group, monkeypatch):
     monkeypatch.setattr(code_sessions, "MAX_CODE_SESSIONS", 1)  # Only the second link's session remains.
     sign(group.open(0))
@@ -145,6 +147,7 @@ def sign_out(group):
     group.client.set_cookie("rensho", cookie)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "change",
     [
@@ -171,6 +174,7 @@ def test_code_does_not_serve_a_link_that_staff_replaced_since(group):
     assert ASKS_CODE in group.approve(1).text
 
 
+@pytest.mark.integration
 def test_reused_code_serves_no_more_links_once_its_own_request_has_ended(group):
     sign(group.open(0))
     group.approve(1)
@@ -178,6 +182,7 @@ def test_reused_code_serves_no_more_links_once_its_own_request_has_ended(group):
     assert ASKS_CODE in group.approve(2).text
 
 
+@pytest.mark.integration
 def test_code_does_not_serve_an_address_that_only_compares_equal(group):
     group.ask(0, "ren@strasse.example")
     group.ask(1, "ren@straße.example")
@@ -185,6 +190,7 @@ def test_code_does_not_serve_an_address_that_only_compares_equal(group):
     assert ASKS_CODE in group.approve(1).text
 
 
+@pytest.mark.integration
 def test_code_does_not_open_a_locked_link(group):
     sign(group.open(0))
     group.update(SignatureRequest, wrong_codes=codes.MAX_WRONG_CODES)
@@ -192,6 +198,7 @@ def test_code_does_not_open_a_locked_link(group):
     assert group.answer(1) is None
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "strengthen",
     [
@@ -211,6 +218,7 @@ def test_code_does_not_bypass_a_stronger_sign_in(group, strengthen):
     assert (group.answer(1), count_sessions()) == (None, sessions)
 
 
+@pytest.mark.integration
 def test_tab_opened_before_the_code_is_confirmed_without_another(group):
     second = group.open(1)
     sign(group.open(0))
@@ -220,12 +228,14 @@ def test_tab_opened_before_the_code_is_confirmed_without_another(group):
     assert (group.answer(1).consents.naming, len(read_secrets("signoffs/code"))) == ("unnamed", 1)
 
 
+@pytest.mark.integration
 def test_emailed_link_to_a_page_leads_there_for_its_company(group):
     sign(group.open(0))
     page = group.get(f"{group.links[1]}?next=/rounds/{group.round_id}/sign").press("Continue")
     assert f"Sign for {group.names[1]}" in page.text
 
 
+@pytest.mark.integration
 def test_thank_you_leads_to_each_waiting_company_after_a_sign_in_code(group):
     page = follow(group.sign_in(), "Review and sign")
     for remaining in (2, 1, 0):
@@ -244,6 +254,7 @@ def give_second_seat(site):
     return client_for(site.app, first.person_id, seat.id)
 
 
+@pytest.mark.integration
 def test_account_continues_in_its_next_seat_and_the_first_tab_does_not_follow(site, round_id):
     client = give_second_seat(site)
     names = [db.fetch(members.load_member, key).names["en"] for key in site.scenario.member_ids]
@@ -271,6 +282,7 @@ def use_account(group):
     group.client = client_for(group.site.app, db.fetch(identity.find_person, EMAIL).id)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("sign_in", [use_link_code, Group.sign_in, use_account])
 def test_each_tab_withdraws_only_its_own_answer(group, sign_in):
     sign_in(group)
@@ -282,6 +294,7 @@ def test_each_tab_withdraws_only_its_own_answer(group, sign_in):
     assert (group.answer(0), group.answer(1).approves) == (None, True)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("sign_in", [use_link_code, Group.sign_in])
 def test_url_that_names_no_company_asks_unless_the_referring_page_does(group, sign_in):
     sign_in(group)
@@ -297,6 +310,7 @@ def test_url_that_names_no_company_asks_unless_the_referring_page_does(group, si
     assert all(group.answer(n) for n in (0, 1))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("sign_in", [use_link_code, Group.sign_in, use_account])
 def test_tab_whose_access_has_ended_does_not_become_the_other_company(group, sign_in):
     sign_in(group)
@@ -309,6 +323,7 @@ def test_tab_whose_access_has_ended_does_not_become_the_other_company(group, sig
     assert all(group.answer(n) for n in (0, 1))
 
 
+@pytest.mark.integration
 def test_form_of_a_dropped_session_is_not_sent_through_another_link(group, monkeypatch):
     monkeypatch.setattr(code_sessions, "MAX_CODE_SESSIONS", 1)
     use_link_code(group)
@@ -321,6 +336,7 @@ def test_form_of_a_dropped_session_is_not_sent_through_another_link(group, monke
     assert form.press("Approve and sign", title="Counsel").status == 401
 
 
+@pytest.mark.integration
 def test_remove_our_name_acts_for_the_company_of_its_tab(site):
     group = Group(site, open_vote(site.scenario).round.id)
     issued = issue_open_vote(site.app, site.scenario)
@@ -334,6 +350,7 @@ def test_remove_our_name_acts_for_the_company_of_its_tab(site):
     assert ["Remove our name" in group.open(n).text for n in (0, 1)] == [False, True]
 
 
+@pytest.mark.integration
 def test_signer_of_a_former_member_downloads_the_letter_and_removes_its_name(site):
     group = Group(site, open_vote(site.scenario).round.id)
     issued = issue_open_vote(site.app, site.scenario)
@@ -348,6 +365,7 @@ def test_signer_of_a_former_member_downloads_the_letter_and_removes_its_name(sit
     assert "Remove our name" not in group.open(0).text
 
 
+@pytest.mark.integration
 def test_each_company_gets_its_own_email_with_its_name_in_the_subject(group):
     query = sa.select(Message.context).where(Message.template == "signoffs/request").order_by(Message.id)
     contexts = db.fetch(lambda session: session.scalars(query).all())
@@ -356,6 +374,7 @@ def test_each_company_gets_its_own_email_with_its_name_in_the_subject(group):
         assert subject.endswith(f" – {name}")
 
 
+@pytest.mark.integration
 def test_every_link_in_a_case_stays_with_its_company(group):
     group.sign_in()
     group.open(0).press("Comment on the letter")
@@ -374,6 +393,7 @@ def test_every_link_in_a_case_stays_with_its_company(group):
     assert len(seen) > 5
 
 
+@pytest.mark.integration
 def test_comment_on_a_draft_needs_no_second_code_and_names_its_company(group):
     scenario = group.site.scenario
     sign(group.open(0))

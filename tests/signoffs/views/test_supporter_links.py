@@ -171,7 +171,6 @@ def test_left_out_supporter_gets_the_sign_on_link_after_a_code_unless_replaced(s
     assert "add your organisation" not in supporter.client.get(page.request.path).text
 
 
-@pytest.mark.variation
 def test_supporter_cannot_abstain(site, supporter):
     page = enter(supporter)
     assert 'value="abstain"' not in page.text

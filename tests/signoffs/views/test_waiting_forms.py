@@ -18,7 +18,6 @@ from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
-pytestmark = pytest.mark.integration
 TYPED = {"title": "Harbourmaster", "naming": "unnamed", "listing": "withheld", "corrections": None}
 
 
@@ -36,6 +35,7 @@ def enter_first_code(page):
     return page.press("Confirm and sign", email_code=read_secrets("signoffs/code")[0]["code"])
 
 
+@pytest.mark.integration
 def test_reopened_link_has_the_whole_answer_and_sends_nothing(site, round_id, link):
     link.press("Approve and sign", **TYPED)
     page = link.open(link.path)
@@ -48,6 +48,7 @@ def test_reopened_link_has_the_whole_answer_and_sends_nothing(site, round_id, li
         assert waiting_forms.WAITING_FORMS_KEY not in cookie
 
 
+@pytest.mark.integration
 def test_another_browser_has_no_answer_but_takes_the_code(site, round_id, link):
     link.press("Approve and sign", **TYPED)
     other = open_link(site)
@@ -56,6 +57,7 @@ def test_another_browser_has_no_answer_but_takes_the_code(site, round_id, link):
     assert get_answer(site, round_id).consents.naming == "addressee"
 
 
+@pytest.mark.integration
 def test_answer_is_not_restored_for_a_new_request(site, round_id, link):
     link.press("Approve and sign", **TYPED)
     request_signature(site, round_id, 0, "successor@company.example")
@@ -63,6 +65,7 @@ def test_answer_is_not_restored_for_a_new_request(site, round_id, link):
     assert (asks_for_code(page), page.value("naming")) == (False, None)
 
 
+@pytest.mark.integration
 def test_letter_is_shown_again_if_a_digest_has_changed(link, monkeypatch):
     link.press("Approve and sign", **TYPED)
     changed = {"revision": "sha256:" + "0" * 64}
@@ -76,6 +79,7 @@ def files(site):
     return site.app.extensions[TEMP_FILES_KEY]
 
 
+@pytest.mark.integration
 def test_long_answer_waits_in_one_file_that_is_deleted_once_used(site, round_id, link, files):
     numbers = random.Random(1)
     titles = "\n".join(f"Work {numbers.getrandbits(256):x}" for _ in range(100))
@@ -86,6 +90,7 @@ def test_long_answer_waits_in_one_file_that_is_deleted_once_used(site, round_id,
     assert (get_answer(site, round_id).works, list(files.digests())) == (100, [])
 
 
+@pytest.mark.integration
 def test_nothing_is_stored_without_a_code_or_above_the_limit(link, files, monkeypatch):
     link.press("Comment on the letter", works_titles="x" * 600_000)
     monkeypatch.setattr(requests, "send_code", Mock(side_effect=Forbidden, __name__="send_code"))
@@ -93,6 +98,7 @@ def test_nothing_is_stored_without_a_code_or_above_the_limit(link, files, monkey
     assert list(files.digests()) == []
 
 
+@pytest.mark.integration
 def test_missing_file_restores_nothing(link, files):
     link.press("Approve and sign", **TYPED)
     files.remove(*files.digests())
@@ -100,6 +106,7 @@ def test_missing_file_restores_nothing(link, files):
     assert (asks_for_code(page), page.value("naming")) == (False, None)
 
 
+@pytest.mark.integration
 def test_failed_file_store_does_not_stop_signing(site, round_id, link, files, monkeypatch):
     monkeypatch.setattr(files, "put", Mock(side_effect=StorageUnavailableError("full")))
     enter_first_code(link.press("Approve and sign", **TYPED))
@@ -112,6 +119,7 @@ def test_answer_is_forgotten_after_its_lifetime(link, monkeypatch):
     assert not asks_for_code(link.open(link.path))
 
 
+@pytest.mark.integration
 def test_code_page_for_another_task_leads_back_to_the_letter(link):
     link.press("Ask someone else to sign")
     page = link.open(link.path)
@@ -119,6 +127,7 @@ def test_code_page_for_another_task_leads_back_to_the_letter(link):
     assert "Review and sign" in page.open(*page.html.xpath("//a[.='Back to letter']/@href")).text
 
 
+@pytest.mark.integration
 def test_link_to_another_page_offers_the_code_field_again(link):
     path = f"{link.path}?next=/"
     link.open(path).press("Continue")

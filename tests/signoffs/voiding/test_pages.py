@@ -31,8 +31,6 @@ from tests.support.scenarios.link_signer import get_signer_actor
 from tests.support.scenarios.offline_answers import add_user
 from tests.support.scenarios.voting_site import site
 
-pytestmark = pytest.mark.variation
-
 __all__ = ["draft", "site", "vote"]
 
 
@@ -108,6 +106,7 @@ def sign_by_link(app, scenario):
     return token, act, db.run(signoffs.submit_signoff, act, **answer(scenario)).signoff
 
 
+@pytest.mark.variation
 def test_approval_is_flagged_if_signer_is_replaced_but_not_if_link_is_resent(app, vote):
     sign_by_link(app, vote)
     manage(vote, requests.resend_request)

@@ -111,7 +111,6 @@ def test_voiding_needs_case_staff_step_up_and_reason(voting):
         void(voting, replace(approval, id=new_id()))
 
 
-@pytest.mark.variation
 def test_only_the_current_approval_can_be_voided(voting):
     approval = voting.sign(0).signoff
     for decision in ("decline", "abstain"):

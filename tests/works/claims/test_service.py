@@ -239,7 +239,6 @@ def test_schedule_omits_filler_numbers(scenario):
     assert schedule(scenario, scenario.one)[0].identifiers == ()
 
 
-@pytest.mark.variation
 def test_schedule_names_only_signatories_as_owners(scenario):
     scenario.submit_works(scenario.one, *with_urls(MIST))
     scenario.submit_works(scenario.other, *with_urls(ALSO_MIST))

@@ -13,7 +13,7 @@ from portal.works.fields.columns import WorkField
 from portal.works.fields.work import WorkListing, WorkRow
 from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
-pytestmark = [pytest.mark.variation, pytest.mark.both_databases]
+pytestmark = pytest.mark.both_databases
 
 
 @pytest.fixture
@@ -35,6 +35,7 @@ def version(act, scope):
     return db.read(works.get_works_list, act, **scope).version
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("change", ["replace", "add", "delete", "edit", "new"])
 def test_the_last_change_of_a_draft_can_be_undone_once(scenario, change):
     act, scope = scenario.one, scenario.scope(scenario.one)
@@ -61,6 +62,7 @@ def test_the_last_change_of_a_draft_can_be_undone_once(scenario, change):
     assert count_staged_rows() == 0
 
 
+@pytest.mark.variation
 def test_undo_with_stale_version_is_rejected(scenario):
     act, scope = scenario.one, scenario.scope(scenario.one)
     scenario.fill(scenario.one, MIST, ROCKET, WorkRow(title="Salt"))
@@ -85,6 +87,7 @@ def test_undo_is_rejected_for_submitted_list_or_another_member(scenario):
         db.run(works.undo_last_change, act, **scope, shown=version(act, scope))
 
 
+@pytest.mark.variation
 def test_undo_data_is_deleted_after_one_day(scenario):
     now = datetime.now(UTC)  # staged row keys start with a timestamp
     act, scope = replace(scenario.one, at=now), scenario.scope(scenario.one)
