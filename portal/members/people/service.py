@@ -64,13 +64,15 @@ def add_colleague(session: Session, act: Actor, *, member_id: str, person: Compa
 
 def add_companies(
     session: Session, act: Actor, companies: Sequence[tuple[MemberRow, Sequence[CompanyPerson]]]
-) -> None:
-    """Create members with their colleagues, in batches. The caller has validated both."""
+) -> list[MemberView]:
+    """Create members with their colleagues, in batches. The caller has validated each row and person."""
     require_permission(act, Permission.member_edit)
     members = insert_members(session, act, (row for row, _ in companies))
     for member, (_, colleagues) in zip(members, companies, strict=True):
+        _require_room(len(colleagues))
         for person in colleagues:
             _store_colleague(session, act, member.id, person)
+    return [member_view(member) for member in members]
 
 
 def correct_person(

@@ -8,7 +8,7 @@ Neither does an invalid cell or a placeholder replace a stored value.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import astuple, dataclass, field, replace
 from functools import cached_property
 from itertools import groupby
@@ -26,7 +26,7 @@ from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.report import ImportReport
 from portal.members.dto import MemberView
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
-from portal.members.people.service import replace_colleagues
+from portal.members.people.service import add_companies, replace_colleagues
 from portal.members.people.signers import get_company_signers
 from portal.members.registry import service as registry
 from portal.members.registry import spreadsheet
@@ -296,15 +296,8 @@ def apply_import(
         if member:
             imported += (_apply_line(session, act, line, member) for line in group)
         else:
-            imported += _add_members(session, act, list(group))
+            imported += add_companies(session, act, [(line.row, line.colleagues) for line in group])
     return tuple(imported)
-
-
-def _add_members(session: Session, act: Actor, lines: Sequence[ImportLine]) -> list[MemberView]:
-    """Store new members, whose rows and identifiers the plan has checked."""
-    require_permission(act, Permission.member_edit)
-    added = map(registry.member_view, registry.insert_members(session, act, (line.row for line in lines)))
-    return [_apply_line(session, act, line, member) for line, member in zip(lines, added, strict=True)]
 
 
 def _apply_line(session: Session, act: Actor, line: ImportLine, member: MemberView) -> MemberView:
