@@ -81,6 +81,7 @@ settings.load_profile("default")
 
 
 SLOW_FILES = (
+    "walk/test_options.py",
     "browser/test_every_page.py",
     "browser/test_every_page_in_japanese.py",
     "application/test_routes.py",
@@ -93,7 +94,6 @@ SLOW_FILES = (
     "journeys/test_realistic_letter.py",
     "journeys/test_sign_on.py",
     "journeys/test_three_letters.py",
-    "walk/test_walk.py",
     "browser/test_main_pages.py",
     "journeys/test_campaign_in_browser.py",
     "journeys/test_campaign_over_http.py",

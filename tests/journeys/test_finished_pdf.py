@@ -9,7 +9,7 @@ from tests.support.scenarios.browser_journey import SIGN_LINK, SIGNERS, start
 
 __all__ = ["start"]  # fixtures
 
-pytestmark = pytest.mark.browser
+pytestmark = [pytest.mark.browser, pytest.mark.soak]
 
 NAMED, UNNAMED, LATE = SIGNERS
 

@@ -14,7 +14,7 @@ from tests.support.signing import read_submission
 from tests.support.tiers import DATABASES
 from tests.upgrade.client import CODE_PATTERN, Browser, find_in_outbox
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.soak]
 
 LETTER = "# Harbour fees\n\nDear Minister,\n\nPlease keep the fees as they are.\n\nYours sincerely,"
 SIGNERS = {

@@ -15,7 +15,7 @@ from tests.support.scenarios.http_journey import PASSWORD, User, installation, r
 from tests.support.tiers import DATABASES, SOAK
 from tests.upgrade.client import Browser, find_in_outbox
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.soak]
 
 TEXT = "# Harbour fees\n\nThe fees should stay as they are.\n\n1. Defer the rise. [by 2099-01-31] {.demand}"
 SIGNERS = {

@@ -13,6 +13,7 @@ from tests.walk.browser import Browser, Offer, Page
 from tests.walk.filling import Entry, Filler, Pick
 from tests.walk.goals import Goal
 from tests.walk.installation import Installation, Mail
+from tests.walk.labels import reads_as
 from tests.walk.people import OUTSIDERS, Cast, Person, Role
 
 _STEP = timedelta(seconds=7)
@@ -72,6 +73,9 @@ class Step:
 class Actors:
     def __init__(self, installation: Installation, seed: int) -> None:
         self.installation, self.random, self.cast = installation, Random(seed), Cast()
+        self.seed = seed
+        self.faults: list[str] = []
+        """What the actors have found wrong since the last step."""
         self._filler = Filler(self.random, self.cast, installation.wait)
         self.is_focused = False
         """Whether people go straight to their goal, without straying or leaving tabs open."""
@@ -101,6 +105,10 @@ class Actors:
                 yield from self._ask_to_sign(goal)
             elif person := self._choose_person(goal):
                 yield from self._arrive(person, goal)
+
+    def take_faults(self) -> list[str]:
+        faults, self.faults = self.faults, []
+        return faults
 
     def _set_up(self) -> Iterator[Step]:
         secretary = self.cast.add(Role.secretary)
@@ -233,9 +241,10 @@ class Actors:
             step = self._take(tab, goal, offer, "returns to an old tab and " * is_old)
             yield step
             result, is_old = step.result, False
-            if result.is_error or (result.is_sign_in and not tab.person.is_staff):
+            if result.is_error or (result.is_sign_in and not tab.person.has_account):
                 return
-            if goal is tab.goal and goal.is_met_by(offer) and result.is_completion:
+            pressed = replace(offer, label=step.tab.button)  # A sign-in may have come between.
+            if tab.goal.is_met_by(pressed) and result.is_completion:
                 return
             if offer.is_post and result.alerts and result.alerts == tab.page.alerts:  # Rejected twice.
                 return
@@ -261,7 +270,7 @@ class Actors:
         self.installation.wait(_STEP)
         self._steps += 1
         if offer.form is None:
-            entry, tab = Entry(), replace(tab, typed={}, chosen={})
+            entry, tab = Entry(), tab if goal is goals.SIGN_IN else replace(tab, typed={}, chosen={})
             result = tab.browser.follow(offer)
         else:
             entry = self._filler.fill(tab.person, goal, tab.page, offer)
@@ -286,7 +295,7 @@ class Actors:
             result = tab.browser.submit(offer, entry.values, entry.files)
         sent_at = datetime.now(UTC)
         mails = self._deliver_mail() if offer.is_post else []
-        if tab.button.startswith(("Replace all links", "Send request")):
+        if reads_as("^(Replace all links|Send request)", tab.button):
             self._end_links(mails, sent_at, is_resent=tab.button.startswith("Replace all links"))
         for url in result.tree.xpath("//input[@id='sign-on-url']/@value"):
             self._sign_on_link = Offer("the sign-on link", url)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cached_property
@@ -18,6 +18,7 @@ from werkzeug.datastructures import FileStorage, MultiDict
 from werkzeug.test import TestResponse, encode_multipart
 
 from portal.web.installation import TEMP_FILES_KEY
+from tests.walk.labels import reads_as
 
 Upload = tuple[str, bytes]
 """A file's name and content."""
@@ -27,7 +28,7 @@ _MAX_REDIRECTS = 10
 _CONTENT = "(//main | //nav[@class='within'])"
 """The page without the header and footer that the whole site shares."""
 _SIGN_IN_TEMPLATES = {"identity/sign_in.html", "identity/again.html", "identity/second.html"}
-_RESUME_TEMPLATES = {"signoffs/sign_resume.html", "identity/send_again.html"}
+_RESUME_TEMPLATES = {"signoffs/sign_resume.html", "identity/send_again.html", "identity/company_again.html"}
 
 
 def get_text(element: HtmlElement) -> str:
@@ -71,6 +72,16 @@ class Field:
         if self.type == "textarea":
             return [self.controls[0].text_content().removeprefix("\r").removeprefix("\n")]
         return [] if self.type == "file" else [control.get("value", "") for control in self.controls]
+
+    def find_option(self, text: str) -> str:
+        """Return the option that has *text* as its value, or else in its label."""
+        if text in self.options:
+            return text
+        for control in self.controls:
+            labels = control.xpath("ancestor::label | //label[@for=$id]", id=control.get("id", ""))
+            if any(text in get_text(label) for label in labels):
+                return control.get("value")
+        raise LookupError(f"{self.name} does not offer {text}, but {self.options}")
 
     def get(self, attribute: str) -> str | None:
         return self.controls[0].get(attribute)
@@ -186,6 +197,9 @@ class Page:
     def find_texts(self, xpath: str) -> list[str]:
         return [get_text(element) for element in self.tree.xpath(xpath)]
 
+    def find_offer(self, pattern: str) -> Offer | None:
+        return next((offer for offer in self.offers if reads_as(pattern, offer.label)), None)
+
     def find_link(self, xpath: str) -> Offer | None:
         """Return a link from anywhere on the page, including its header."""
         links = self.tree.xpath(xpath)
@@ -215,8 +229,12 @@ class Page:
 class Browser:
     """One set of cookies. It can only go where an `Offer` leads."""
 
-    def __init__(self, app: Flask) -> None:
-        self._app, self._client = app, app.test_client()
+    def __init__(
+        self, app: Flask, language: str = "en", visit_provider: Callable[[str], str] | None = None
+    ) -> None:
+        """*visit_provider* signs in at an identity provider's URL, and returns the URL that leads back."""
+        self._app, self._client, self._visit_provider = app, app.test_client(), visit_provider
+        self._client.environ_base["HTTP_ACCEPT_LANGUAGE"] = language
 
     def read_cookie(self) -> str:
         """Return the session cookie and the files that it names, such as an unsent answer."""
@@ -272,6 +290,8 @@ class Browser:
                         datetime.now(UTC),
                     )
                 url, was_redirected = urldefrag(urljoin(url, response.location)).url, True
+                if urlsplit(url).hostname != "localhost":
+                    url = self._visit_provider(url)
                 body = body if response.status_code == 307 else None
         raise AssertionError(f"Too many redirects, the last to {url}")
 

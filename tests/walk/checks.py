@@ -30,7 +30,7 @@ def check_page(step: Step) -> Iterator[str]:
         return  # Visitors are not notified when the link closes, so they may still follow it.
     if page.is_error:
         yield f"Error page: {page}"
-    elif page.is_sign_in and not person.is_staff:
+    elif page.is_sign_in and not person.has_account:
         yield "A person without an account was sent to the sign-in page"
 
 

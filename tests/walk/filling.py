@@ -12,7 +12,14 @@ from random import Random
 from portal.identity.mfa import totp
 from tests.walk import goals
 from tests.walk.browser import Field, Offer, Page, Upload, Values
+from tests.walk.labels import reads_as
 from tests.walk.people import COMPANIES, PASSWORD, Cast, Person, Role, find_company, get_work_title
+
+Preset = str | list[str] | Upload | None
+"""A value to enter instead of a random one. None keeps the default, or takes the first option.
+
+A text is entered only once. An option is given by its value or label. A file's name stands for a text file.
+"""
 
 RECIPIENT_EMAIL = "office@commission.example"
 _LETTER = """\
@@ -51,6 +58,7 @@ _CHANGE_RATES = {
     "numbered": 0.2, "signatory_style": 0.2, "order_rule": 0.2, "request": 1,
 }  # fmt: skip
 _DEFAULT_CHANGE_RATE = 0.05
+_CHANGED_WHEN_CAREFUL = {"request", "abstentions", "numbered", "order_rule"}
 _RANDOM_ID = re.compile(r"\b[0-9a-f]{32}\b")
 
 
@@ -95,11 +103,9 @@ class Filler:
     cast: Cast
     wait: Callable[[timedelta], None]
     numbers: itertools.count = field(default_factory=lambda: itertools.count(1001))
-    presets: dict[str, str | None] = field(default_factory=dict)
-    """Values to enter instead of random ones. None keeps the default, or takes the first option.
-
-    A text is entered only once. For a file, the value is its name.
-    """
+    presets: dict[str, Preset] = field(default_factory=dict)
+    is_careful: bool = False
+    """Whether to leave alone the fields that would change a letter's text, terms or consents."""
 
     def fill(self, person: Person, goal: goals.Goal, page: Page, button: Offer) -> Entry:
         """Return what *person* enters before pressing *button*."""
@@ -136,13 +142,15 @@ class _Filling:
                 yield Pick(name, value, may_widen=name != "naming" or bool(control.default))
 
     def _is_changed(self, control: Field) -> bool:
+        if self.filler.is_careful and control.name not in _CHANGED_WHEN_CAREFUL:
+            return False
         return self.random.random() < _CHANGE_RATES.get(control.name, _DEFAULT_CHANGE_RATE)
 
     def _choose(self, control: Field) -> list[str] | None:
         options = [option for option in control.options if option not in {"", "custom"}]
         if control.name in self.filler.presets:
-            if value := self.filler.presets[control.name]:
-                return [value]
+            if (value := self.filler.presets[control.name]) is not None:
+                return [control.find_option(text) for text in ([value] if isinstance(value, str) else value)]
             return options[:1] if control.type == "radio" and not control.default else None
         if control.name == "decision" and (decisions := self._list_decisions_of_button()):
             options = [decision for decision in decisions if decision in options]  # A supporter has fewer.
@@ -172,12 +180,18 @@ class _Filling:
         if "if-other-answer" in classes:
             return ["decline", "abstain"]
         if "only-approval" in classes:
-            return ["approve"] if self.button.label == "Decline" else ["approve", "approve_with_reservation"]
+            return (
+                ["approve"]
+                if reads_as("^Decline$", self.button.label)
+                else ["approve", "approve_with_reservation"]
+            )
         return []
 
     def _attach(self, control: Field) -> None:
-        if filename := self.filler.presets.get(control.name):
-            self.entry.files[control.name] = filename, f"The content of {filename}\n".encode()
+        if file := self.filler.presets.get(control.name):
+            self.entry.files[control.name] = (
+                file if isinstance(file, tuple) else (file, f"The content of {file}\n".encode())
+            )
         elif self.person.company and re.search(r"csv", control.get("accept") or ""):
             title = get_work_title(self.person.company)
             rows = [
@@ -196,7 +210,7 @@ class _Filling:
         if control.get("autocomplete") == "one-time-code":
             return self._get_code(control)
         if name.startswith("text_") or (control.type == "textarea" and control.label == "Proposed wording"):
-            return self._edit_letter(name, current)
+            return None if self.filler.is_careful else self._edit_letter(name, current)
         if name == "officers_needed":
             officers = sum(person.is_staff and bool(person.authenticator) for person in self.cast)
             return str(self.random.randint(1, officers)) if self._is_changed(control) else None
@@ -208,6 +222,8 @@ class _Filling:
             return getattr(self.person, "company" if name == "organisation" else name)
         if name in {"name", "email", "company"} and self._asks_for_person():
             return getattr(self._get_addressee(), name)
+        if name == "works_titles" and self.filler.is_careful and self.person.company:
+            return "".join(f"{get_work_title(self.person.company)} {number}\n" for number in (1, 2))
         if name == "lines":
             signers = (
                 self.cast.add(Role.signer, company) for company in self.cast.list_unasked_companies()[:4]
@@ -215,12 +231,14 @@ class _Filling:
             return "\n".join(f"{signer.company}, {signer.name}, {signer.email}" for signer in signers)
         if name == "printed_name" and any(self.fields["printed_title"].default):
             return self._mark(name)  # The form rejects a job title without a name.
-        if control.label in _FIXED_TEXTS:
+        if control.label in _FIXED_TEXTS and not self.filler.is_careful:
             return _FIXED_TEXTS[control.label]
         return self._write_free_text(control)
 
     def _write_free_text(self, control: Field) -> str | None:
         is_wanted = self.page.alerts or self.random.random() < (0.7 if control.type == "textarea" else 0.3)
+        if self.filler.is_careful:
+            is_wanted = control.name in {"message", "note", "reason"}
         if not control.is_required and not (
             _FREE_TEXT.search(control.name) and is_wanted and self._applies(control)
         ):
@@ -231,7 +249,7 @@ class _Filling:
             return RECIPIENT_EMAIL
         if control.type == "url":
             return "https://commission.example/notice"
-        return self._mark(control.name)
+        return self._mark(control.name) + ("\nThat is all." if control.type == "textarea" else "")
 
     def _applies(self, control: Field) -> bool:
         """Return False for a field that belongs to another answer than the one being given."""
@@ -282,7 +300,7 @@ class _Filling:
         return self.cast.add(role, self.person.company or find_company(self.button))
 
     def _get_code(self, control: Field) -> str | None:
-        if not self.person.is_staff:
+        if control.name == "email_code" or not self.person.has_account:
             return self._read_emailed_code(control)
         if "password" in self.fields:
             return None

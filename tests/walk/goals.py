@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from random import Random
 
 from tests.walk.browser import Offer, Page
+from tests.walk.labels import reads_as
 from tests.walk.people import Role
 
 
@@ -24,13 +25,13 @@ class Goal:
     labels: tuple[str, ...] = ()
 
     def wants(self, offer: Offer) -> bool:
-        return any(re.search(pattern, offer.label) for pattern in self.labels)
+        return any(reads_as(pattern, offer.label) for pattern in self.labels)
 
     def is_offered_by(self, page: Page) -> bool:
         return any(offer.is_post and self.wants(offer) for offer in page.offers)
 
     def is_met_by(self, offer: Offer) -> bool:
-        return bool(offer.is_post and self.labels and re.search(self.labels[0], offer.label))
+        return bool(offer.is_post and self.labels and reads_as(self.labels[0], offer.label))
 
 
 _SECRETARY, _OFFICER, _SIGNER = (Role.secretary,), (Role.officer,), (Role.signer,)
@@ -48,7 +49,15 @@ INVITE_OFFICER = Goal(
     _SECRETARY,
     ("^Send invitation", "^Invite (an officer|user)", "(?i)officer|staff|users"),
 )
-SIGN_IN = Goal("sign in", tuple(Role), ("^(Sign in|Continue|Resubmit form)$", "^Send a new code"))
+SIGN_IN = Goal(
+    "sign in",
+    tuple(Role),
+    (
+        "^(Sign in|Continue|Resubmit form|Send what I entered)$",
+        "^Send a new code",
+        "^Sign in with your company",
+    ),
+)
 START = Goal("start a letter", _SECRETARY, ("^Continue$", "^New letter"))
 
 SEND = Goal("send", _SECRETARY, (_SEND, *_TO_REVIEW, *_TO_EDITOR))
@@ -116,7 +125,7 @@ WITHDRAW_SUPPORT = Goal("withdraw support", (Role.supporter,), ("^Withdraw", _CO
 SUPPORT_AGAIN = Goal("sign again", (Role.supporter,), SIGN.labels)
 ADD_SUPPORTERS = Goal("add late supporters", _STAFF, ("^Countersign and add", "^New signatures are ready"))
 
-WRITE = Goal("write demands", _SECRETARY, ("^Save and continue", *_TO_EDITOR, "^Review and send"))
+RECORD_ANSWER = Goal("record an answer", _SECRETARY, ("^Record approval",))
 WITHDRAW = Goal("withdraw", _SIGNER, WITHDRAW_SUPPORT.labels)
 REMOVE_NAME = Goal("remove the name", _SIGNER, ("^Remove name", "^Remove our name", _CODE, "^View your"))
 RECORD_REPLY = Goal("record a reply", _SECRETARY, ("^Record response", "^Correspondence$"))
@@ -209,7 +218,7 @@ def choose_offer(
     """Choose a link or button. *taken* counts how often this visit has used each of the goal's patterns."""
     if is_focused or goal in _WITHOUT_DETOURS or random.random() > _DETOUR_RATE:
         for pattern in goal.labels:
-            matches = [offer for offer in page.offers if re.search(pattern, offer.label)]
+            matches = [offer for offer in page.offers if reads_as(pattern, offer.label)]
             matches = [offer for offer in matches if offer.is_post] or matches
             if matches and taken[pattern] < (4 if matches[0].is_post else 1):
                 taken[pattern] += 1

@@ -16,6 +16,8 @@ COMPANIES = (
     "Northgate Games Ltd",
     "Tsubaki Films Ltd",
     "Yuzu Music Ltd",
+    "Zelkova Comics Ltd",
+    "Zenith Audio Ltd",
 )
 OUTSIDERS = tuple(
     f"{name} Society"
@@ -38,7 +40,7 @@ class Role(StrEnum):
 
 @dataclass(eq=False)
 class Person:
-    """A member of staff, or someone who acts for a ``company`` without an account."""
+    """A member of staff, or someone who acts for a ``company``."""
 
     name: str
     email: str
@@ -46,6 +48,7 @@ class Person:
     company: str | None
     inbox: list[Mail] = field(default_factory=list)
     browser: Browser | None = None
+    has_account: bool = False
     authenticator: str = ""
     used_code: Mail | None = None
     links_ended_at: datetime | None = None
@@ -71,6 +74,7 @@ class Cast(list[Person]):
         given, family = _GIVEN_NAMES[n % len(_GIVEN_NAMES)], _FAMILY_NAMES[n % len(_FAMILY_NAMES)]
         domain = (company or "Guild").split()[0]
         self.append(Person(f"{given} {family}", f"{given}{n}@{domain}.example".lower(), role, company))
+        self[-1].has_account = company is None
         return self[-1]
 
     def find(self, email: str) -> Person | None:

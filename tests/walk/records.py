@@ -33,10 +33,6 @@ _STAGES = {
     "supporter withdrew": f"{_SUPPORTER_ANSWERS} AND decision = 'withdraw'",
     "supporter signed again": f"{_SUPPORTER_ANSWERS} AND decision = 'approve' GROUP BY member_id HAVING count(DISTINCT round_id) > 1",
     "late supporter added": "letter_issue WHERE sealed_at IS NOT NULL AND json_extract(record, '$.supplements') IS NOT NULL AND json_extract(record, '$.signatories.supporters_total')",
-    "second supplement": "letter_issue WHERE sealed_at IS NOT NULL AND json_extract(record, '$.supplements') IS NOT NULL GROUP BY campaign_id HAVING count(*) > 1",
-    "reply recorded": "response",
-    "merged": "member WHERE left_at IS NOT NULL AND NOT is_supporter",
-    "follow-up issued": "letter_issue WHERE sealed_at IS NOT NULL AND json_extract(record, '$.supplements') IS NULL GROUP BY campaign_id HAVING count(DISTINCT letter_id) > 1",
 }
 STAGES = tuple(_STAGES)
 MAIN_STAGES = tuple(name for name in STAGES if name not in {"commented", "declined"})
@@ -88,7 +84,7 @@ class Records:
             }
 
     def get_company(self, member_id: str) -> str:
-        return next(row.names["en"] for row in self.list_rows("member") if row.id == member_id)
+        return next(min(row.names.values()) for row in self.list_rows("member") if row.id == member_id)
 
     def list_stages(self, without: Collection[str] = ()) -> list[str]:
         """Return the stages that the letter has reached, except that being out for comments leaves no trace."""

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from portal.signoffs.quorum.evaluation import Tally, Verdict
 from tests.walk import goals
 from tests.walk.actors import Step
+from tests.walk.labels import reads_as
 from tests.walk.people import OUTSIDERS, Role
 from tests.walk.records import Records
 
@@ -23,7 +24,7 @@ class SupporterCheck:
 
     def __call__(self, step: Step) -> Iterator[str]:
         if requests := self._records.list_rows("sign_on_request"):
-            if step.tab and step.tab.person.is_staff and step.offer.label.startswith("Accept"):
+            if step.tab and step.tab.person.is_staff and reads_as("^Accept", step.offer.label):
                 self._accepted |= {row.id for row in requests if row.state == "accepted"}
             unaccepted = [row for row in requests if row.id not in self._accepted]
             accepted_names = {row.organisation for row in requests if row.id in self._accepted}
@@ -55,7 +56,7 @@ class SupporterCheck:
             or goals.REJECT_REQUEST.is_met_by(step.offer)
         )
         members = [
-            row for row in self._records.list_rows("roll_entry") if row.names.get("en") not in OUTSIDERS
+            row for row in self._records.list_rows("roll_entry") if min(row.names.values()) not in OUTSIDERS
         ]
         answered = {(row.round_id, row.member_id) for row in self._records.list_rows("signoff")}
         for round_id, verdict in self._verdicts.items():

@@ -31,6 +31,8 @@ class WishRecorder:
         self._chosen: dict[str, dict[str, Any]] = defaultdict(dict)
         self._submitted: dict[str, tuple[Pick, ...]] = {}
         """By email address, the last picks, which may take effect only when staff accept them."""
+        self._recorded: dict[str, tuple[Pick, ...]] = {}
+        """By company, the picks of a recorded answer, which may take effect only when it is confirmed."""
         self._unsent: dict[Browser, list[Pick]] = defaultdict(list)
         """Picks that the portal may restore when the same browser returns."""
 
@@ -39,7 +41,10 @@ class WishRecorder:
             return
         if step.tab.picks:
             self._submitted[step.tab.person.email] = step.tab.picks
-        self._unsent[step.tab.browser] += step.entry.picks
+        if goals.RECORD_ANSWER.is_met_by(step.offer):
+            self._recorded[find_company(step.offer)] = step.entry.picks
+        else:
+            self._unsent[step.tab.browser] += step.entry.picks
         self._record_action(step, step.result.opened_at)
         for signoff in self._records.take_new_rows("signoff"):
             if signoff.consents:
@@ -68,7 +73,10 @@ class WishRecorder:
         company, tab = self._records.get_company(signoff.member_id), step.tab
         chosen, picks = self._chosen[company], tab.picks
         if tab.person.is_staff:
-            picks = self._submitted.get(signoff.act["evidence"]["signature_request"]["sent_to"], ())
+            request = signoff.act["evidence"].get("signature_request")
+            picks = (
+                self._submitted.get(request["sent_to"], ()) if request else self._recorded.pop(company, ())
+            )
         elif tab.mail and tab.person.has_lost(tab.mail):
             yield f"Replaced signer: {tab.person} signed"
         for pick in self._unsent.pop(tab.browser, ()):
