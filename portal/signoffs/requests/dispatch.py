@@ -315,8 +315,7 @@ def reissue_request(
 def email_link(session: Session, act: Actor, row: SignatureRequest) -> None:
     """Email the request's holder a new link, about the letter that it leads to."""
     stage = case.choose_stage(session, act.at, row)
-    if row.invitation_id is None:
-        row = case.get_letter_request(session, row, stage.letter_id)
+    row = links.choose_emailed_request(session, row, stage)
     if stage.entry_id not in {None, row.member_id}:  # A merged record is not on that letter's roll.
         stage = get_request_stage(session, row)
     email_requests(session, act, [row], stage, choose_purpose(session, act, row, stage))

@@ -217,8 +217,13 @@ def must_ask_association(session: Session, row: SignatureRequest, stage: Stage) 
     """Return True if the holder needs an account, and a link that they renew could not create one."""
     if stage.assurance is Assurance.standard and row.sent_by_staff:  # Renewing invites them.
         return False
-    emailed = row if row.invitation_id else case.get_letter_request(session, row, stage.letter_id)
-    return is_stranded(session, emailed, stage)
+    return is_stranded(session, choose_emailed_request(session, row, stage), stage)
+
+
+def choose_emailed_request(session: Session, row: SignatureRequest, stage: Stage) -> SignatureRequest:
+    """Return the request that a new link is for: *row* if its invitation is pending, else the stage's."""
+    is_invited = signers.is_pending(session, row.invitation_id)
+    return row if is_invited else case.get_letter_request(session, row, stage.letter_id)
 
 
 def has_two_person_rule(session: Session) -> bool:

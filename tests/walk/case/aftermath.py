@@ -27,12 +27,12 @@ def add_supplement(case: Case) -> Stage:
     lines = _list_signers(case, parts.replaced, parts.newcomer, parts.successor)
     status = yield from signing.send(case, goals.SUPPLEMENT, case.status, lines=lines)
     yield from _change_signer(case, parts.replaced, status)
-    yield from signing.sign(case, parts.wavering)
+    tab = yield from case.enter(parts.wavering, by_oldest_link=True)
+    yield from case.pursue(tab, goals.SIGN, naming=case.consents[parts.wavering][0])
     old_tab = yield from case.open(case.secretary, status)
     open_links(case, old_tab)
     yield from signing.sign_or_record(case, parts.newcomer, status)
     yield from case.answer(parts.wavering, goals.WITHDRAW)
-    case.signatories.remove(parts.wavering)
     yield from case.press(old_tab, "^Countersign")  # It must seal nothing.
     yield from signing.seal(case, status)
 

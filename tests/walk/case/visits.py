@@ -151,7 +151,7 @@ class Case(Actors):
         tab = yield from self.open(self.secretary, link)
         return (yield from self.pursue(tab, goal, **presets))
 
-    def enter(self, company: str) -> Visit:
+    def enter(self, company: str, *, by_oldest_link: bool = False) -> Visit:
         """Follow any of the personal links that the company's signer was sent about the newest case."""
         signer = self.find_signer(company)
         if not signer.has_account:
@@ -164,7 +164,7 @@ class Case(Actors):
         ]
         if not links:  # At Strict, a circulated draft brings only an invitation.
             links = [(address("/") if signer.has_account else signer.inbox[-1].links[0], None)]
-        tab = yield from self.open(signer, *self.random.choice(links))
+        tab = yield from self.open(signer, *(links[0] if by_oldest_link else self.random.choice(links)))
         if tab.page.find_offer("^Email me a new link"):  # Its invitation has lapsed.
             yield from self.press(tab, "^Email me a new link")
             tab = yield from self.open(signer, signer.inbox[-1].links[0], signer.inbox[-1])
