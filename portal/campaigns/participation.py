@@ -41,12 +41,18 @@ class Participant:
 
 
 def invite_members(
-    session: Session, act: Actor, *, campaign_id: str, member_ids: Iterable[str], notify: bool = True
+    session: Session,
+    act: Actor,
+    *,
+    campaign_id: str,
+    member_ids: Iterable[str],
+    notify: bool = True,
+    message: str = "",
 ) -> int:
     """Invite members, skipping those already invited, and return the number of new invitations.
 
-    Without *notify*, their users get no email, because the caller sends its own. Raise `NotFound` if a member
-    does not exist, and `Conflict` if it has left.
+    Their users get an email that quotes *message*, unless the caller sends its own and unsets *notify*.
+    Raise `NotFound` if a member does not exist, and `Conflict` if it has left.
     """
     require_permission(act, Permission.campaign_invite)
     campaign = db.lock_row(session, Campaign, campaign_id)
@@ -72,12 +78,15 @@ def invite_members(
         log.append(session, act, "campaigns:participation:invited", campaign_id, {"member": member_id})
     session.flush()
     if notify:
-        _email_invitations(session, act, campaign, new_ids)
+        _email_invitations(session, act, campaign, new_ids, message)
     return len(new_ids)
 
 
-def _email_invitations(session: Session, act: Actor, campaign: Campaign, member_ids: Sequence[str]) -> None:
+def _email_invitations(
+    session: Session, act: Actor, campaign: Campaign, member_ids: Sequence[str], message: str
+) -> None:
     context = {
+        "message": message,
         "title": dict(campaign.title),
         "campaign_id": campaign.id,
         "collects_works": campaign.collects_works,

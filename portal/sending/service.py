@@ -258,8 +258,8 @@ def circulate_letter(
 ) -> None:
     """Publish the working copy and ask the signers' companies for comments by *deadline*. No vote is opened.
 
-    At Standard assurance each signer gets a personal link, with *message*. At Strict, a signer without an
-    account at its company is invited to create one, which needs a step-up proof bound to *about*. See
+    At Standard assurance each signer gets a personal link. At Strict, a signer without an account at its
+    company is invited to create one, which needs a step-up proof bound to *about*. Both quote *message*. See
     `send_for_signature` for the other arguments and the errors.
     """
     review = _lock_and_review(session, act, letter_id, signers)
@@ -277,7 +277,12 @@ def circulate_letter(
     is_strict = requests.needs_step_up(session, campaign_id)
     publish_changes(session, act, review, note, notify=True)
     campaigns.invite_members(
-        session, act, campaign_id=campaign_id, member_ids=member_ids.values(), notify=is_strict
+        session,
+        act,
+        campaign_id=campaign_id,
+        member_ids=member_ids.values(),
+        notify=is_strict,
+        message=message,
     )
     if not is_strict:
         requests.request_comments(
@@ -294,7 +299,7 @@ def circulate_letter(
         delete_signers(session, letter_id)
     elif latest := drafting.load_letter(session, letter_id).latest:
         record_sent_drafts(session, ((latest.id, member_id) for member_id in member_ids.values()))
-    _invite_newcomers(session, act, newcomers, member_ids, languages)
+    _invite_newcomers(session, act, newcomers, member_ids, languages, message=message)
 
 
 def _invite_newcomers(
@@ -303,6 +308,8 @@ def _invite_newcomers(
     newcomers: Iterable[Match],
     member_ids: Mapping[str, str],
     languages: Sequence[str],
+    *,
+    message: str,
 ) -> None:
     """Invite each signer to create an account that can comment now and sign later."""
     for match in newcomers:
@@ -317,6 +324,7 @@ def _invite_newcomers(
             member_id=member_ids[match.key],
             language=guess_language(match.signer_with_language, languages),
             by_staff=True,
+            message=message,
         )
 
 

@@ -8,8 +8,11 @@ from portal import db
 from portal.core.permissions import Role
 from portal.members.people.colleagues import CompanyPerson, get_person_entry_id
 from portal.members.people.service import add_colleague
-from tests.sending.link_visitor import JANE, letter
+from portal.sending.service import circulate_letter
+from portal.sending.signers import read_signer_table
+from tests.sending.link_visitor import JANE, find_last, letter
 from tests.signoffs.requests.helpers import PASSWORD, configure
+from tests.support.scenarios.office import LINES
 from tests.support.scenarios.ways_in import COMPANY_ACCEPT, COMPANY_SIGN_IN, RECORDED, acme
 
 __all__ = ["acme", "letter"]  # fixtures
@@ -161,3 +164,17 @@ def test_rule_holds_for_each_way_in(acme, rule, way):
         acme.invite(JANE, Role.signatory).choose_password()
     acme.send(copy_colleagues=True)
     rule(acme, way)
+
+
+def test_circulating_at_strict_emails_the_message_to_users_and_newcomers(acme):
+    acme.invite(JANE, Role.manager).choose_password()
+    signers, message = read_signer_table(LINES).signers, "Please look at the fees."
+    db.run(
+        circulate_letter,
+        acme.staff,
+        letter_id=acme.office.letter.id,
+        signers=signers,
+        strict=True,
+        message=message,
+    )
+    assert [find_last(signer.email, message) for signer in signers] == [message, message]

@@ -126,6 +126,7 @@ def create_invitation(
     follows: Invitation | None = None,
     instead_of: str | None = None,
     for_contact: bool = False,
+    message: str = "",
 ) -> InvitationView:
     """Create and email an invitation, either new or as a follow-up. Private to this package.
 
@@ -134,7 +135,7 @@ def create_invitation(
     Unless *by_staff* is set, the authority is not vouched for and a signatory role awaits verification.
 
     An invitation *for_contact* needs no roles at Standard assurance, and then no step-up. A follow-up to one
-    makes its invitee the contact.
+    makes its invitee the contact. The email quotes *message*.
     """
     require_seat_permission(act, Permission.invitation_send, member_id, to_look=True)
     if problems := _get_invitee_errors(email, name):
@@ -164,7 +165,7 @@ def create_invitation(
         follows=follows,
     )
     row.instead_of, row.for_contact = instead_of, for_contact
-    _queue_email(session, act, row, token)
+    _queue_email(session, act, row, token, message=message)
     return build_invitation_view(session, row)
 
 
@@ -295,6 +296,7 @@ def _queue_email(
     *,
     reminder: bool = False,
     is_awaited: bool = False,
+    message: str = "",
 ) -> None:
     names = member_names(session, [row.member_id])[row.member_id] if row.member_id else None
     association = session.get(Association, 1)
@@ -312,6 +314,7 @@ def _queue_email(
             "name": row.name,
             "is_officer": Role.officer in row.roles,
             "is_awaited": is_awaited,
+            "message": message,
             "member_names": names and dict(names),
             "association_names": association.names if association else {},
             "contact": association.contact if association else "",
