@@ -197,6 +197,17 @@ def test_supplements_publish_in_order_and_end_when_the_letter_is_withdrawn(app_a
         assert app.test_client().get(f"/letters/{third.reference}{suffix}").status_code == status
 
 
+def test_supplement_cannot_be_published_before_its_letter_or_an_earlier_supplement(issued):
+    first = issued.issue_supplement(3)
+    with pytest.raises(Conflict, match="contains the text of that letter"):
+        issued.run(letters.publish_issue, issue_id=first.id)
+    issued.run(letters.publish_issue)
+    issued.scenario.staff = issued.scenario.at(issued.scenario.staff, AT.replace(minute=1))
+    second = issued.issue_supplement(5)
+    with pytest.raises(Conflict, match="its members count towards"):
+        issued.run(letters.publish_issue, issue_id=second.id)
+
+
 def test_joint_issuer_keeps_its_public_name_and_is_not_required_in_a_supplement(
     database, make_scenario, tmp_path
 ):

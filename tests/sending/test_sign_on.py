@@ -1,6 +1,7 @@
 """A visitor's path through a sign-on link, and the rules against its abuse."""
 
 import io
+import re
 from dataclasses import replace
 from datetime import timedelta
 
@@ -12,13 +13,16 @@ from PIL import Image
 from portal import db
 from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.core.actor import system_actor
+from portal.core.errors import NotFound
 from portal.dashboard.signers import list_signers
 from portal.identity import rate_limits
 from portal.privacy import erasure
 from portal.privacy.purge import has_expired_data, purge_expired_data
 from portal.sending.sign_on import requests, review
 from portal.sending.sign_on.review import accept_requests
+from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.answers.history import get_last_consents
+from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.rounds import closing
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.lifecycle import expects_supporters
@@ -26,6 +30,7 @@ from portal.signoffs.sign_on.models import SignOnRequest
 from portal.signoffs.supporters import list_supporters
 from tests.application.html_checks import ValidatingClient
 from tests.sending.sign_on_visitor import DETAILS, Visitor, open_link, read_emails
+from tests.signoffs.requests.helpers import anonymous_actor
 from tests.signoffs.views.browsing import Page
 
 
@@ -67,6 +72,30 @@ def test_accepted_visitor_reaches_a_personal_link_from_the_request_page(visitor,
     assert "Your request was accepted" in visitor.response.text
     assert "Tide &amp; &lt;Quay&gt; Trust" in visitor.submit()
     assert visitor.response.request.path.startswith("/sign/")
+
+
+def test_request_with_a_signers_address_gives_no_personal_link_before_it_is_accepted(office, path):
+    act, link_token = anonymous_actor(), path.rpartition("/")[2]
+    shown = get_current_digests(db.read(requests.load_page, act, token=link_token).round, None)
+    texts = {"organisation": "Acme, Inc.", "location": "Nelson", "name": "Jane Smith", "title": "Counsel"}
+    application = requests.Application(texts, "jane@acme.example", "public", corrections=True, shown=shown)
+    token = requests.submit_request(act, token=link_token, application=application, files=None)
+    for use_case in (requests.get_status, requests.create_personal_link):
+        with pytest.raises(NotFound):
+            db.run(use_case, act, token=token)
+    code = re.search(r"\b\d{6}\b", read_emails("signoffs/code")[-1])[0]
+    requests.confirm_request(act, token=link_token, request_token=token, code=code)
+    with pytest.raises(NotFound):
+        db.run(requests.create_personal_link, act, token=token)
+
+
+def test_naming_choice_counts_only_once_its_request_is_confirmed(visitor, office):
+    member_id = office.members["Acme, Inc."]
+    arguments = office.letter.campaign_id, {member_id: DETAILS["email"]}
+    visitor.ask(naming="unnamed")
+    assert not db.fetch(find_earlier_choices, *arguments).get(member_id)
+    visitor.confirm()
+    assert db.fetch(find_earlier_choices, *arguments)[member_id]["naming"] == "unnamed"
 
 
 def test_invalid_details_are_reported_and_kept(visitor, office):
@@ -263,7 +292,6 @@ def test_member_is_offered_the_choice_that_its_signer_made_through_the_link(offi
     assert db.fetch(*lookup) == {"naming": "unnamed"}
 
 
-@pytest.mark.integration
 def test_revision_lapses_pending_request_and_blocks_confirming_the_old_text(app, office, path, visitor):
     visitor.ask()
     visitor.confirm()

@@ -8,7 +8,7 @@ from portal import db
 from portal._deprecated.inferred_signers import get_current_signers
 from portal.campaigns.service import answer_invitation
 from portal.core.actor import system_actor
-from portal.core.errors import Conflict, Forbidden
+from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.correspondence.escalation.mandates import set_mandate
 from portal.drafting.service import load_revision
 from portal.identity.models import Person
@@ -16,10 +16,12 @@ from portal.letters.supplements import withdraw_name
 from portal.members import service as members
 from portal.members.invitations import signers
 from portal.members.invitations.handover import hand_over
+from portal.members.people.service import remove_person
 from portal.members.seats.authority import withdraw_authority
 from portal.signoffs.answers.reservations import lift_reservation
 from portal.signoffs.corrections.objections import object_to_amendments
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.endings import settle_ending
 from portal.signoffs.requests.recipients import list_round_recipients
 from tests.letters.register.issued import issue_open_vote
 from tests.signoffs.requests.helpers import (
@@ -31,8 +33,10 @@ from tests.signoffs.requests.helpers import (
     proven_invitee,
     read_secret,
     send_request,
+    start_code_session,
 )
 from tests.signoffs.scenario import create_test_campaign, start_of_minute
+from tests.support.scenarios.link_signer import get_signer_actor
 from tests.support.sessions import client_for
 
 
@@ -177,7 +181,6 @@ def test_successor_without_authority_is_told_what_to_do(app, draft):
     assert "verify your signing authority" in page.text
 
 
-@pytest.mark.variation
 def test_replaced_user_stays_until_replaced_in_every_case(draft):
     vote = open_vote(draft, "strict")
     person_id = enrol(vote)
@@ -191,3 +194,18 @@ def test_replaced_user_stays_until_replaced_in_every_case(draft):
     assert find_seat(vote, person_id)
     appoint(other)
     assert find_seat(vote, person_id) is None
+
+
+@pytest.mark.parametrize("removed", ["account", "address"])
+def test_request_for_works_ends_when_the_signer_is_removed(app, vote, removed):
+    seat = find_seat(vote, vote.signatories[vote.member_ids[0]].person_id)
+    signer = get_signer_actor(app, vote, send_request(vote, seat.email))
+    token = send_request(vote, "works@company.example", act=signer, use_case=requests.request_works)
+    start_code_session(token)
+    if removed == "account":
+        remove(vote, seat)
+    else:
+        db.run(remove_person, vote.staff, member_id=seat.member_id, email=seat.email)
+        db.run(settle_ending, vote.staff, member_id=seat.member_id, email_key=seat.email.lower())
+    with pytest.raises(NotFound):
+        start_code_session(token)
