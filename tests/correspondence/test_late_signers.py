@@ -347,7 +347,6 @@ def test_visitor_is_told_that_letter_is_issued_and_can_still_ask_to_sign(app, is
     assert "Your request has been sent" in visitor.confirm()
 
 
-@pytest.mark.integration
 def test_supplement_with_a_removed_name_is_not_published_with_its_letter(issued):
     scenario = issued.scenario
     add_signers(issued)

@@ -134,7 +134,6 @@ def test_no_seat_ends_without_a_step_up_for_that_action(app, draft, kana):
     assert list_companies(kana) == [draft.member_ids[0]]
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("successor", ["changed since", "the importer", "a viewer"])
 def test_worker_appoints_only_a_confirmed_successor_who_can_be_invited(app, draft, kana, successor):
     import_successor(app, draft, get_staff_email(draft) if successor == "the importer" else RIN.email)

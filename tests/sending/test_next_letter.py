@@ -84,7 +84,6 @@ def test_copy_is_sent_in_three_submissions_with_settings_but_no_deadline_or_mess
     assert {(request.email, request.message) for request in sent} == {(BOB, ""), (YAMADA, "")}
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("change", ["left_at = created_at", "is_supporter = true"])
 def test_copy_lists_only_members(office, change):
     office.send()

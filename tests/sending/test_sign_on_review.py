@@ -370,7 +370,6 @@ def test_staff_and_visitor_are_told_that_a_narrower_choice_applies(app, desk):
     assert note in " ".join(desk.read_email(app, "pat@nova.example").text.split())
 
 
-@pytest.mark.integration
 def test_later_request_narrows_a_members_signature(app, desk):
     jane = {"email": "jane@acme.example", "email_key": "jane@acme.example"}
     desk.answer_for_acme(*desk.ask("Acme", **jane))
@@ -417,7 +416,6 @@ def test_second_request_narrows_a_signature_until_it_is_issued(app, desk):
         assert part in text
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize(
     ("decide", "is_erased"),
     [(review.reject_requests, True), (review.reject_requests, False), (review.accept_requests, True)],

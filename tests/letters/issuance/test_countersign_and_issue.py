@@ -86,7 +86,6 @@ def test_the_signature_is_not_recorded_if_issuing_fails(scenario, installation):
     assert scenario.now().countersigning.signatures == ()
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("shares_addressee_edition", [False, True])
 def test_issued_email_attaches_the_edition_each_recipient_may_see(
     scenario, installation, shares_addressee_edition

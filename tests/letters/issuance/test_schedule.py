@@ -27,8 +27,9 @@ Sport,Regatta returns,Tom Vale,https://herald.example/company-1-inc/regatta
 """
 
 
-@pytest.mark.variation
-@pytest.mark.parametrize(("layout", "cells"), [(7, "other,,"), (8, f",,{URL}")])
+@pytest.mark.parametrize(
+    ("layout", "cells"), [(7, "other,,"), pytest.param(8, f",,{URL}", marks=pytest.mark.variation)]
+)
 def test_url_is_listed_only_if_the_signing_form_said_so(tmp_path, database, monkeypatch, layout, cells):
     monkeypatch.setattr(layouts, "CURRENT", layout)
     with small_app(tmp_path, database) as app:

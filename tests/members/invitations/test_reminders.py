@@ -72,7 +72,6 @@ def _is_valid(token):
     return True
 
 
-@pytest.mark.variation
 def test_invitation_reminders_stop_when_answered_revoked_or_turned_off(mizuki, inbox):
     for stop in ("accept", "decline", "revoke", "switch"):
         address = f"{stop}@mizuki.example"

@@ -130,7 +130,6 @@ def test_resending_invitation_replaces_link_and_extends_expiry(mizuki, inbox):
         db.run(members.resend_invitation, make_actor(*STAFF_ROLES, at=later), invitation_id=invitation.id)
 
 
-@pytest.mark.variation
 def test_queued_email_with_replaced_or_revoked_link_is_not_sent(mizuki, inbox):
     first_invitation, second_invitation = invite(mizuki), invite(mizuki, email="b@mizuki.example")
     db.run(members.resend_invitation, make_actor(*STAFF_ROLES, at=AT), invitation_id=first_invitation.id)

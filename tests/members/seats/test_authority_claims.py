@@ -549,7 +549,6 @@ def test_concurrent_workers_send_authority_expiry_warning_once(world):
     assert len(list_warned_recipients()) == 4
 
 
-@pytest.mark.variation
 def test_no_authority_expiry_warning_is_due_for_ended_seat(world):
     make_verified_claim(world.seat, world.manager, world.staff, valid_until=AT + timedelta(days=20))
     db.run(members.end_seat, world.manager, seat_id=world.seat.id)

@@ -120,7 +120,6 @@ def test_staff_user_added_as_signatory_cannot_verify_own_claim(database):
         verify_claim(act, claim)
 
 
-@pytest.mark.variation
 def test_signatory_role_added_to_staff_created_viewer_is_unverified(database):
     """Creating a viewer's seat does not mean that staff verified signing authority."""
     member, person = make_member(), make_person()

@@ -132,7 +132,6 @@ def test_prepared_answer_cannot_be_signed_after_works_list_changes(voting):
     assert voting.sign(0)
 
 
-@pytest.mark.variation
 def test_signatorys_own_preparation_supersedes_colleagues(voting):
     """Otherwise a signatory could change the answer and sign it as prepared by the colleague."""
     set_two_person_rule(voting)

@@ -117,7 +117,6 @@ def test_reservation_cannot_be_lifted_after_deadline(scenario):
     )
 
 
-@pytest.mark.variation
 def test_withdrawal_after_deadline_applies_to_carried_round(scenario):
     scenario.open()
     scenario.sign(0)

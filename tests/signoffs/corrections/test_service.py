@@ -125,7 +125,6 @@ def test_one_wrong_character_is_offered_as_a_correction(before, expected):
     assert LetterEdit(None, None, (finding,), 0, {}).looks_like_typo is expected
 
 
-@pytest.mark.variation
 def test_member_in_objection_period_is_not_reminded(corrected):
     pending_id, stale_id, silent_id = corrected.member_ids
     waiting = db.read(

@@ -103,7 +103,6 @@ def post_with_code(issued, token, fields):
     return client.post(f"/sign/{token}", data=fields | own)
 
 
-@pytest.mark.integration
 @pytest.mark.both_databases
 def test_changing_signer_or_links_applies_to_every_letter(issued):
     scenario, late = issued.scenario, ask_late(issued)

@@ -157,7 +157,6 @@ def test_fourth_code_ends_the_oldest_and_using_one_ends_all(vote, distinct_codes
             use_code(token, code, minutes=8)
 
 
-@pytest.mark.variation
 def test_new_code_does_not_extend_an_earlier_one(vote, distinct_codes):
     token = send_request(vote)
     first, second = get_code(token), get_code(token, minutes=9)
@@ -166,7 +165,6 @@ def test_new_code_does_not_extend_an_earlier_one(vote, distinct_codes):
     assert use_code(token, second, minutes=11)
 
 
-@pytest.mark.variation
 def test_clearing_the_latest_code_ends_earlier_ones_for_good(vote, distinct_codes):
     token = send_request(vote)
     first, _second = get_code(token), get_code(token)
@@ -277,7 +275,6 @@ def test_emailed_code_is_unavailable_at_strict(draft):
         get_code(token)
 
 
-@pytest.mark.variation
 @pytest.mark.both_databases
 def test_round_recipients_include_requested_signer_but_not_works_delegate(vote):
     send_request(vote)

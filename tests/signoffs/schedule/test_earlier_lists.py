@@ -185,7 +185,6 @@ def test_earlier_list_is_updated_without_losing_the_answer(site):
     assert page.value("naming") == "unnamed"
 
 
-@pytest.mark.variation
 @pytest.mark.parametrize("is_returned", [False, True])
 def test_reopened_or_returned_list_is_not_offered(site, is_returned):
     elsewhere = scope(site) | {"campaign_id": "0" * 32}
