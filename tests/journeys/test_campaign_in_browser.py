@@ -146,7 +146,7 @@ def invite_officer(sakura: Person, makoto: Person) -> None:
 
 
 def accept_officer_invitation(makoto: Person) -> None:
-    makoto.opens_email("You are invited to work with Fictional Content Alliance")
+    makoto.opens_email("Fictional Content Alliance asks you to countersign its letters")
     makoto.follows_email_link("/invitation/")
     makoto.sees("Officer")
     makoto.accepts_invitation()
