@@ -17,6 +17,7 @@ from portal.drafting.composition import brief as briefs
 from portal.drafting.wizard import examples
 from portal.jobs.models import Job
 from portal.letters.issuance import service as issuance
+from portal.members import service as members
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from portal.works import service as works
@@ -84,13 +85,20 @@ def show_invalid_uploads(director: Director) -> None:
         walker.visit(f"{works}?q=nothing-like-it")
 
     def upload_members(walker: Walker) -> None:
-        for label, table in (("with mistakes", MEMBERS), ("", "\n".join(MEMBERS.splitlines()[:2]))):
+        member = db.fetch(members.load_member, director.member_of("naoko"))
+        renamed = f"slug,name_en,contact_email\n{member.slug},Zephyr Games Inc.,{member.contact_email}"
+        for label, table in (
+            ("with mistakes", MEMBERS),
+            ("", "\n".join(MEMBERS.splitlines()[:2])),
+            ("with a question", renamed),
+        ):
             walker.page.goto(site.url + "/members/import")
             check_navigation(
                 walker,
                 file_submitter(walker.page, "members.csv", table.encode()),
                 f"/members/import {label}",
             )
+        assert walker.page.locator("#change-name-yes").count() == 1
 
     director.run_as("taku", upload_works)
     director.run_as("sakura", upload_members)
