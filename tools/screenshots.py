@@ -231,7 +231,7 @@ def capture_review(staff: Person) -> None:
     staff.clicks("Continue")
     staff.sees("New company")
     staff.clicks("Continue")
-    _capture_bilingual(staff, "review", "Send for signature")
+    _capture_bilingual(staff, "review", "Send for signature", scroll=True)
 
 
 if __name__ == "__main__":
