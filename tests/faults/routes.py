@@ -25,7 +25,8 @@ from tests.support import db_snapshots
 
 NOTHING_CHANGED = ("nothing was changed", "no changes were made", "your changes were not saved")
 RESULT_UNKNOWN = ("check whether your action took effect", "check whether it was processed")
-ACTORS = (*MEMBER_PERSONAS, *STAFF_PERSONAS, "no seat", "anonymous")
+ACTORS = tuple(dict.fromkeys(("signatory", *MEMBER_PERSONAS, *STAFF_PERSONAS, "no seat", "anonymous")))
+"""The signatory is first, because a signed works list redirects other users without writing anything."""
 SEPARATELY_COMMITTED = {
     "throttle": "attempts are counted before they are checked",
 }
