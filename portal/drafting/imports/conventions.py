@@ -237,6 +237,11 @@ def count_lowercase_words(line: str) -> int:
     return len(re.findall(_LOWERCASE, line))
 
 
+def has_lowercase_word(line: str) -> bool:
+    """Return True if a word starts in lower case, other than one that joins the parts of a name."""
+    return bool(re.search(_LOWERCASE, line))
+
+
 def has_names(lines: list[str]) -> bool:
     """Return True if *lines* may name signatories: by a legal form or job title, or as several bare names."""
     items = [item for line in lines for item in re.findall(r"[^\W\d][^,;、|/]*", line)]

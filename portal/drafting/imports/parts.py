@@ -301,12 +301,16 @@ def _find_salutation(passages: Sequence[Passage]) -> range:
 def _is_lone_greeting(passages: Sequence[Passage], index: int) -> bool:
     """Return True for a line of its own between the recipient's address and the subject.
 
-    It must end with a comma, a lower-case word or a word of the address, unlike a country or a department.
+    Unlike a country or a department, it has a lower-case word, or ends with a comma or a word of the address.
     """
     head, passage, subject = passages[:index], passages[index], passages[index + 1]
     known = _match_head(passages[: index + 2])
     last_word = passage.line.rpartition(" ")[2]
-    is_personal = last_word.islower() or any(last_word in p.line.split() for p in head)
+    is_personal = (
+        last_word.islower()
+        or conventions.has_lowercase_word(passage.line)
+        or any(last_word in p.line.split() for p in head)
+    )
     is_name = conventions.ADDRESSED.match(passage.line) or passage.has(conventions.ORGANIZATION)
     # Where every line is a paragraph, only a street number or postcode shows that the address has ended.
     is_after_address = head[-2].block == head[-1].block or any(

@@ -14,7 +14,7 @@ def read_parts(*paragraphs):
 
 
 @pytest.mark.parametrize("subject", ["Re: Towpaths", "Closure of the towpaths", "**Towpath closures**"])
-@pytest.mark.parametrize("greeting", ["Tēnā koe Minister", "Kia ora Minister", "Hon. Minister,"])
+@pytest.mark.parametrize("greeting", ["Tēnā koe Minister", "Kia ora Commissioner", "Hon. Minister,"])
 def test_lone_line_between_address_and_subject_is_the_greeting(greeting, subject):
     parts = read_parts(ADDRESS, greeting, subject, PARAGRAPH)
     assert (parts[greeting], parts[subject.strip("*")]) == (Part.salutation, Part.subject)
