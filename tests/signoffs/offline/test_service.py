@@ -198,7 +198,7 @@ def test_confirming_offline_answer_after_works_list_changed_is_rejected(voting):
 
 def test_offline_answer_cannot_replace_direct_answer(voting):
     entry = record_answer(voting)
-    voting.sign(0, "decline", reason="No.", at=LATER)
+    voting.sign(0, "decline", reason="No.", at=AT)  # Before the call, so that only its origin protects it.
     with pytest.raises(Conflict, match="signer has answered in the portal"):
         confirm(voting, entry)
     with pytest.raises(Conflict, match="signer has answered in the portal"):
