@@ -26,8 +26,8 @@ def check_page(step: Step) -> Iterator[str]:
     is_link_refused = page.status == 404 and "signoffs/sign_expired.html" in page.templates
     if (is_link_refused and (is_revoked or is_old)) or (is_revoked and page.is_sign_in):
         return
-    if "sending/sign_on_closed.html" in page.templates and person.role is Role.visitor:
-        return  # Visitors are not notified when the link closes, so they may still follow it.
+    if "sending/sign_on_closed.html" in page.templates and person.role in {Role.visitor, Role.supporter}:
+        return  # Nobody is notified when the link closes, so they may still follow it or use an old tab.
     if page.is_error:
         yield f"Error page: {page}"
     elif page.is_sign_in and not person.has_account:

@@ -19,6 +19,8 @@ COMPANIES = (
     "Zelkova Comics Ltd",
     "Zenith Audio Ltd",
 )
+_RANDOM_WALK_COMPANIES = COMPANIES[:6]
+"""With more, a random walk would use up its steps before the later stages."""
 OUTSIDERS = tuple(
     f"{name} Society"
     for name in ("Alder", "Birch", "Cypress", "Dogwood", "Elm", "Fir", "Ginkgo", "Hazel", "Juniper")
@@ -80,7 +82,7 @@ class Cast(list[Person]):
     def find(self, email: str) -> Person | None:
         return next((person for person in self if person.email == email), None)
 
-    def list_unasked_companies(self, names: tuple[str, ...] = COMPANIES) -> list[str]:
+    def list_unasked_companies(self, names: tuple[str, ...] = _RANDOM_WALK_COMPANIES) -> list[str]:
         return [name for name in names if all(person.company != name for person in self)]
 
 

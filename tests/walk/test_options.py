@@ -1,10 +1,14 @@
 """A whole case for each row of the table of options (docs/testing.md)."""
 
 import os
+from datetime import UTC, datetime
 from itertools import combinations, product
+from unittest.mock import patch
 
 import pytest
+import time_machine
 
+from portal.letters.seal.signer import make_self_made_ca
 from tests.identity.sso.mock_provider import run_mock_provider
 from tests.support.programs import require_program
 from tests.walk.case.options import CHOICES, CI_ROWS, IMPOSSIBLE, ROWS, SWITCHES
@@ -40,12 +44,15 @@ def test_rows_that_ci_runs_have_every_value_of_every_option():
 def test_every_document_of_a_case_is_sealed_as_agreed(tmp_path, sqlite_template, row):
     require_program("pdftotext")
     with (
+        time_machine.travel(datetime(2027, 1, 2, tzinfo=UTC)),
+        # The seals that other tests share are not valid on these dates.
+        patch("portal.letters.installation.make_self_made_ca", make_self_made_ca),
         open_installation(tmp_path / "portal", sqlite_template) as installation,
         run_mock_provider() as provider,
     ):
         case = Case(installation, FIRST_SEED + ROWS.index(row), row, provider)
         walk = run_walk(case, play(case))
-        if row.sign_in == "link" and row.kind != "statement" and row.has("works"):
+        if not walk.faults and row.sign_in == "link" and row.kind != "statement" and row.has("works"):
             walk.add_faults(*walk.list_missed_routes(installation.app))
     if walk.faults:
         pytest.fail(walk.describe_faults(), pytrace=False)
