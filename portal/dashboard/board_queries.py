@@ -82,7 +82,7 @@ def query_order(campaign_id: str, letter_id: str, round_id: str, since: datetime
     reach after *since*. This is cheaper than checking whether its latest email failed.
     """
     invited, member = campaigns.select_participants(campaign_id), select_member_names()
-    undelivered = select_undelivered_addresses(since)
+    undelivered = sa.select(select_undelivered_addresses(since).cte().c[0])  # Read the emails only once.
     is_suspect = sa.or_(
         member.c.id.in_(select_locked_or_addressed(letter_id, undelivered)),
         member.c.id.in_(select_members_with_address(undelivered)),

@@ -15,6 +15,12 @@ def select_accounts() -> sa.Subquery:
     return sa.select(Person.id, Person.email_key, Person.disabled_at, has_password).subquery()
 
 
+def select_disabled_or_linked() -> sa.Select[str]:
+    """Select the ``email_key`` of each person who is disabled or linked to an identity provider."""
+    is_linked = Person.id.in_(sa.select(OidcIdentity.person_id))
+    return sa.select(Person.email_key).where(Person.disabled_at.is_not(None) | is_linked)
+
+
 def build_sign_in_conditions(
     account: sa.Subquery, member_id: sa.SQLColumnExpression[Any]
 ) -> tuple[sa.ColumnElement[bool], sa.ColumnElement[bool]]:

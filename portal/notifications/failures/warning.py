@@ -76,15 +76,23 @@ def _select_warning(cutoff: datetime) -> sa.Executable:
         sa.cast(last_tried.state, sa.Text) == MessageState.queued.value,
     )
     count = sa.select(sa.func.count()).select_from(Message)
+    # One pass over the queue, which is long just after a letter has been sent.
+    queue = (
+        sa.select(
+            sa.func.count().label("waiting"),
+            (sa.func.count().filter(Message.last_error == OVER_DAILY_LIMIT) > 0).label("is_over_daily_limit"),
+            (sa.func.count().filter(IS_REFUSED) > 0).label("has_refusals"),
+        )
+        .where(Message.state == MessageState.queued)
+        .subquery()
+    )
     return sa.select(
         sa.select(last_tried.paused_since).where(*is_paused).limit(1).scalar_subquery().label("paused_since"),
         sa.select(last_tried.last_error).where(*is_paused).limit(1).scalar_subquery().label("reason"),
-        count.where(Message.state == MessageState.queued).scalar_subquery().label("waiting"),
+        queue.c.waiting,
         count.where(resend.is_unhandled_failure(cutoff)).scalar_subquery().label("failed"),
-        sa.exists()
-        .where(Message.state == MessageState.queued, Message.last_error == OVER_DAILY_LIMIT)
-        .label("is_over_daily_limit"),
-        sa.exists().where(IS_REFUSED).label("has_refusals"),
+        queue.c.is_over_daily_limit,
+        queue.c.has_refusals,
     )
 
 

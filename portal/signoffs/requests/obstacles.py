@@ -13,7 +13,11 @@ from portal import db
 from portal.core.assurance import Assurance
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
-from portal.identity.people.sign_in_methods import build_sign_in_conditions, select_accounts
+from portal.identity.people.sign_in_methods import (
+    build_sign_in_conditions,
+    select_accounts,
+    select_disabled_or_linked,
+)
 from portal.members import service as members
 from portal.members.invitations.overview import select_invitations
 from portal.members.registry.membership import select_departed
@@ -160,4 +164,14 @@ def _query_doubtful(round_id: str) -> sa.Executable:
     query = _select_signers(round_id)
     signer = query.selected_columns
     has_refused = sa.or_(*(signer.invitation_state == state for state in _INVITATION_REASONS))
-    return query.where(signer.is_disabled | has_refused | signer.has_lost_sso)
+    # Starting from these spares most requests the costly test of whether each is current.
+    request = SignatureRequest
+    candidates = (
+        sa.select(request.id)
+        .where(
+            is_for_round(round_id),
+            request.invitation_id.is_not(None) | request.email_key.in_(select_disabled_or_linked()),
+        )
+        .correlate(None)
+    )
+    return query.where(request.id.in_(candidates), signer.is_disabled | has_refused | signer.has_lost_sso)

@@ -22,8 +22,8 @@ from portal.identity.people.sign_in_methods import select_accounts
 from portal.members import service as members
 from portal.members.authority_rules import is_same_person_name
 from portal.notifications.email_states import select_messages
-from portal.signoffs.dto import SignoffView
-from portal.signoffs.models import IS_MEMBER, RollEntry
+from portal.signoffs.dto import RoundView, SignoffView
+from portal.signoffs.models import IS_MEMBER, RollEntry, Signoff
 from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.requests.case import get_case_stages
 from portal.signoffs.requests.dto import SignatureRequestView
@@ -123,18 +123,18 @@ def _is_current_signer(letter_id: str) -> sa.ColumnElement[bool]:
 
 
 def list_substitutes(
-    session: Session, letter_id: str, approvals: Sequence[SignoffView]
+    session: Session, view: RoundView, approvals: Sequence[SignoffView]
 ) -> Iterator[tuple[SignoffView, str]]:
     """Yield each approval given while someone else held the request, and their name. No access check."""
     by_account = {
         approval.member_id: approval
         for approval in approvals
-        if not approval.recorded and "signature_request" not in approval.act["evidence"]
+        if "signature_request" not in approval.act["evidence"]
     }
     asked = {
         row.member_id: row
-        for row in (_query_asked(session, letter_id) if by_account else ())
-        if (given := by_account.get(row.member_id)) and row.id < given.id
+        for row in (_query_asked(session, view.letter_id, view.id) if by_account else ())
+        if (given := by_account.get(row.member_id)) and row.id < given.id and not given.recorded
         if row.revoked_at is None or row.revoked_at >= given.at
     }
     for member_id, row in asked.items():
@@ -144,14 +144,21 @@ def list_substitutes(
 
 
 @db.prepared_query
-def _query_asked(letter_id: str) -> sa.Executable:
+def _query_asked(letter_id: str, round_id: str) -> sa.Executable:
+    """Select the requests of the few members for which anyone but a request's holder has answered."""
     row, account = SignatureRequest, select_accounts()
-    return (
+    requests = (
         sa.select(row.id, row.member_id, row.name, row.email, row.revoked_at, account.c.id.label("person_id"))
         .outerjoin_from(row, account, account.c.email_key == row.email_key)
         .where(is_for_letter(letter_id), ~row.for_works)
-        .order_by(row.id)
     )
+    asked = requests.subquery()
+    member_ids = (
+        sa.select(Signoff.member_id)
+        .join(asked, asked.c.member_id == Signoff.member_id)
+        .where(Signoff.round_id == round_id, (Signoff.person_id == asked.c.person_id).is_not(sa.true()))
+    )
+    return requests.where(row.member_id.in_(member_ids)).order_by(row.id)
 
 
 def get_late_additions(session: Session, round_id: str) -> Mapping[str, datetime | None]:

@@ -186,7 +186,7 @@ def review_approvals(session: Session, act: Actor, *, view: RoundView) -> Approv
         signoff for signoff in tally.get_latest_answers(session, view.id).values() if signoff.approves
     )
     changes = tuple(_list_signer_changes(session, view, approvals))
-    substitutes = tuple(list_substitutes(session, view.letter_id, approvals))
+    substitutes = tuple(list_substitutes(session, view, approvals))
     return ApprovalReview(voided, approvals, changes, list_pending_withdrawals(session, view.id), substitutes)
 
 
