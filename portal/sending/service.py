@@ -263,11 +263,7 @@ def circulate_letter(
     `send_for_signature` for the other arguments and the errors.
     """
     review = _lock_and_review(session, act, letter_id, signers)
-    if review.sent_round is not None:
-        raise Conflict(ALREADY_SENT_MESSAGE)
-    _require_current(review, seen)
-    if deadline is not None and deadline <= act.at:
-        raise ValidationError([FieldError("deadline", msg("Enter a date and time in the future."))])
+    _check_circulation(act, review, seen=seen, deadline=deadline)
     update_campaign(session, act, review, strict=strict)
     if newcomers := list_newcomers(session, act, review=review):
         require_permission(act, Permission.invitation_send, about=about)
@@ -300,6 +296,15 @@ def circulate_letter(
     elif latest := drafting.load_letter(session, letter_id).latest:
         record_sent_drafts(session, ((latest.id, member_id) for member_id in member_ids.values()))
     _invite_newcomers(session, act, newcomers, member_ids, languages, message=message)
+
+
+def _check_circulation(act: Actor, review: Review, *, seen: str | None, deadline: datetime | None) -> None:
+    """Refuse a letter that is out for signature or has changed since its review, and a past deadline."""
+    if review.sent_round is not None:
+        raise Conflict(ALREADY_SENT_MESSAGE)
+    _require_current(review, seen)
+    if deadline is not None and deadline <= act.at:
+        raise ValidationError([FieldError("deadline", msg("Enter a date and time in the future."))])
 
 
 def _invite_newcomers(
