@@ -11,6 +11,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
@@ -272,14 +273,7 @@ def circulate_letter(
     campaign_id, languages = review.letter.campaign_id, review.document.languages
     is_strict = requests.needs_step_up(session, campaign_id)
     publish_changes(session, act, review, note, notify=True)
-    campaigns.invite_members(
-        session,
-        act,
-        campaign_id=campaign_id,
-        member_ids=member_ids.values(),
-        notify=is_strict,
-        message=message,
-    )
+    _invite_companies(session, act, campaign_id, list(member_ids.values()), message, notify=is_strict)
     if not is_strict:
         requests.request_comments(
             session,
@@ -305,6 +299,18 @@ def _check_circulation(act: Actor, review: Review, *, seen: str | None, deadline
     _require_current(review, seen)
     if deadline is not None and deadline <= act.at:
         raise ValidationError([FieldError("deadline", msg("Enter a date and time in the future."))])
+
+
+def _invite_companies(
+    session: Session, act: Actor, campaign_id: str, member_ids: Sequence[str], message: str, *, notify: bool
+) -> None:
+    """Invite the members to the case. With *notify*, check that they may read *message*, and email it."""
+    if notify:
+        reader_id = member_ids[0] if len(member_ids) == 1 else None
+        require_shareable(session, campaign_id, "message", message, reader_id, act=act)
+    campaigns.invite_members(
+        session, act, campaign_id=campaign_id, member_ids=member_ids, notify=notify, message=message
+    )
 
 
 def _invite_newcomers(
