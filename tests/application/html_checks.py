@@ -184,7 +184,8 @@ def links(root: Element) -> list[str]:
 
 
 _VALID_PAGES: set[bytes] = set()
-_RANDOM_VALUE = re.compile(r"[0-9a-f]{32,}|[\w-]{20,}\.[\w-]{6}\.[\w-]{27}", re.ASCII)
+# Without the lookbehind, a page that repeats one very long word takes quadratic time.
+_RANDOM_VALUE = re.compile(r"[0-9a-f]{32,}|(?<![\w-])[\w-]{20,}\.[\w-]{6}\.[\w-]{27}", re.ASCII)
 
 
 def _fingerprint(html: str) -> bytes:
