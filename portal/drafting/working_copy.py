@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -205,12 +205,14 @@ def publish_revision(
     notify: bool = True,
     notify_signers: bool = True,
     requires_note: bool = True,
+    skipped_ids: Collection[str] = (),
 ) -> RevisionView:
     """Publish the working copy as the next revision. *versions* are those that the user reviewed.
 
     With *notify*, the members that take part are emailed a link to it. So are the signers who hold a personal
     link, unless the caller clears *notify_signers* because it sends them a request of its own. With
-    *requires_note*, every revision but the first needs a *note*.
+    *requires_note*, every revision but the first needs a *note*. The caller emails the members in
+    *skipped_ids* itself.
 
     Raises `StaleDataError` if the working copy has changed since, and `ValidationError` for an invalid text
     or note. Raises `Conflict` if the text equals the latest revision or is held by counsel.
@@ -246,7 +248,7 @@ def publish_revision(
             subject=document.subject,
             note=note,
             letter_id=letter_id if notify_signers else None,
-            excluded_ids=list_excluded_members(session, view.campaign_id, view.number),
+            excluded_ids=list_excluded_members(session, view.campaign_id, view.number).union(skipped_ids),
         )
     return revision
 

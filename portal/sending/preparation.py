@@ -107,10 +107,19 @@ def update_campaign(session: Session, act: Actor, review: Review, *, strict: boo
         )
 
 
-def publish_changes(session: Session, act: Actor, review: Review, note: str, *, notify: bool) -> None:
+def publish_changes(
+    session: Session,
+    act: Actor,
+    review: Review,
+    note: str,
+    *,
+    notify: bool,
+    skipped_ids: Collection[str] = (),
+) -> None:
     """Publish the working copy if it has changed, and cancel the vote on the revision that it replaces.
 
-    Without *notify*, the caller notifies the members of both.
+    Without *notify*, the caller notifies the members of both. It always tells those in *skipped_ids* about
+    the revision.
     """
     if not review.is_changed:
         return
@@ -126,6 +135,7 @@ def publish_changes(session: Session, act: Actor, review: Review, note: str, *, 
         notify=notify,
         notify_signers=False,
         requires_note=needs_note(session, letter_id),
+        skipped_ids=skipped_ids,
     )
     close_due_rounds(session, act, letter_id, notify=notify)
 

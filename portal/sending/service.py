@@ -11,13 +11,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
-from portal.drafting.sent_drafts import record_sent_drafts
 from portal.identity.people.email_addresses import address_key
 from portal.members.contact_language import guess_contact_language
 from portal.members.invitations.service import check_not_already_invited, create_invitation
@@ -43,6 +41,7 @@ from portal.sending.preparation import (
 )
 from portal.sending.review import Review, build_review, check_review, render_preview
 from portal.sending.signers import Signer
+from portal.sending.strict_circulation import circulate_to_accounts
 from portal.signoffs import emails
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.evaluation import bind_members, parse_rule
@@ -271,10 +270,13 @@ def circulate_letter(
     member_ids = get_or_create_members(session, act, review.matches)
     set_options(session, act, review, letter_options, order_rule, bind_issuers(review, issuers, member_ids))
     campaign_id, languages = review.letter.campaign_id, review.document.languages
-    is_strict = requests.needs_step_up(session, campaign_id)
-    publish_changes(session, act, review, note, notify=True)
-    _invite_companies(session, act, campaign_id, list(member_ids.values()), message, notify=is_strict)
-    if not is_strict:
+    if requests.needs_step_up(session, campaign_id):
+        circulate_to_accounts(session, act, review, list(member_ids.values()), note=note, message=message)
+    else:
+        publish_changes(session, act, review, note, notify=True)
+        campaigns.invite_members(
+            session, act, campaign_id=campaign_id, member_ids=member_ids.values(), notify=False
+        )
         requests.request_comments(
             session,
             act,
@@ -287,8 +289,6 @@ def circulate_letter(
             account_choice=account_choice,
         )
         delete_signers(session, letter_id)
-    elif latest := drafting.load_letter(session, letter_id).latest:
-        record_sent_drafts(session, ((latest.id, member_id) for member_id in member_ids.values()))
     _invite_newcomers(session, act, newcomers, member_ids, languages, message=message)
 
 
@@ -299,18 +299,6 @@ def _check_circulation(act: Actor, review: Review, *, seen: str | None, deadline
     _require_current(review, seen)
     if deadline is not None and deadline <= act.at:
         raise ValidationError([FieldError("deadline", msg("Enter a date and time in the future."))])
-
-
-def _invite_companies(
-    session: Session, act: Actor, campaign_id: str, member_ids: Sequence[str], message: str, *, notify: bool
-) -> None:
-    """Invite the members to the case. With *notify*, check that they may read *message*, and email it."""
-    if notify:
-        reader_id = member_ids[0] if len(member_ids) == 1 else None
-        require_shareable(session, campaign_id, "message", message, reader_id, act=act)
-    campaigns.invite_members(
-        session, act, campaign_id=campaign_id, member_ids=member_ids, notify=notify, message=message
-    )
 
 
 def _invite_newcomers(

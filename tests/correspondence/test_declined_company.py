@@ -16,6 +16,7 @@ from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.register import readers
 from portal.sending.review import build_review
+from portal.sending.strict_circulation import circulate_to_accounts
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.queries import get_roll
 from tests.application.small_app import client_of
@@ -105,6 +106,17 @@ def test_follow_up_is_neither_shown_nor_sent_to_a_company_that_declined(issued):
     ]
     scenario.open("1")
     assert (is_on_roll(issued, DECLINER), is_on_roll(issued, SILENT)) == (False, True)
+
+
+def test_circulating_at_strict_does_not_email_a_follow_up_that_the_company_cannot_read(issued):
+    scenario = issued.scenario
+    decline(issued)
+    letter_id = draft_follow_up(issued).letter_id
+    review = db.read(build_review, scenario.staff, letter_id=letter_id, signers=[])
+    asked = [scenario.member_ids[DECLINER], scenario.member_ids[SILENT]]
+    db.run(circulate_to_accounts, scenario.staff, review, asked, note="", message="Please comment.")
+    told = [context["member"]["en"] for _, context in list_mail("drafting/published") if context["message"]]
+    assert told == [f"Company {SILENT}, Inc."]
 
 
 @pytest.mark.variation
