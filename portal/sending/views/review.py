@@ -290,6 +290,15 @@ def _confirm_requests(act: Actor, form: ReviewForm, letter_review: service.Revie
     return shown
 
 
+def _was_already_circulated(act: Actor, letter_review: service.Review) -> bool:
+    """Return True if circulating sent no new link. At Strict, links do not show who was emailed."""
+    letter = letter_review.letter
+    if letter_review.is_changed or db.fetch(requests.needs_step_up, letter.campaign_id):
+        return False
+    sent_requests = db.read(requests.list_letter_requests, act, letter_id=letter.id).values()
+    return bool(sent_requests) and all(sent.sent_at < act.at for sent in sent_requests)
+
+
 def _needs_step_up(act: Actor, form: ReviewForm, letter_review: service.Review) -> bool:
     return db.read(service.needs_invitations, act, review=letter_review, strict=bool(form.strict.data))
 
@@ -332,14 +341,7 @@ def _submit(
     if "circulate" in request.form:
         db.run(circulate_on_terms, act, review=letter_review, **arguments)
         message = describe_sending(msg("Draft circulated for comments."))
-        sent_requests = db.read(
-            requests.list_letter_requests, act, letter_id=letter_review.letter.id
-        ).values()
-        if (
-            sent_requests
-            and not letter_review.is_changed
-            and all(sent.sent_at < act.at for sent in sent_requests)
-        ):
+        if _was_already_circulated(act, letter_review):
             message = msg("Everyone has already been asked to comment on this draft, so no emails were sent.")
         return flash_and_redirect(message, "desk.status", campaign_id=letter_review.letter.campaign_id)
     round_ = db.run(
