@@ -5,6 +5,7 @@ import re
 import pytest
 
 from portal.core.patterns import compile_lazily
+from portal.drafting.imports import conventions
 
 
 def test_lazy_pattern_matches_with_its_flags():
@@ -18,3 +19,7 @@ def test_pattern_is_not_compiled_until_it_is_used():
     assert pattern.pattern == "("
     with pytest.raises(re.error):
         pattern.search("")
+
+
+def test_public_patterns_work_with_the_functions_of_re():
+    assert re.fullmatch(conventions.DATE, "4 March 2026")

@@ -13,7 +13,8 @@ from portal.core.patterns import compile_lazily
 
 
 def _compile(pattern: str) -> re.Pattern[str]:
-    return compile_lazily(pattern, re.IGNORECASE)
+    # Not `compile_lazily`: callers may pass a public pattern to `re`'s functions.
+    return re.compile(pattern, re.IGNORECASE)
 
 
 # --- The head ---
