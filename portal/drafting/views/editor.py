@@ -130,9 +130,7 @@ def _continue_after_save(act: Actor, view: LetterView, form: Any) -> ResponseRet
         return redirect(url_for("drafting.publish", letter_id=view.id), 303)
     if "languages" in request.form:
         _save_languages(act, view, form)
-    is_valid = not _find_publish_errors(view.id)
-    message = msg("Draft saved and ready to publish.") if is_valid else msg("Draft saved.")
-    return flash_and_redirect(message, "drafting.edit", letter_id=view.id)
+    return flash_and_redirect(msg("Draft saved."), "drafting.edit", letter_id=view.id)
 
 
 def _save_languages(act: Actor, view: LetterView, form: Any) -> None:
