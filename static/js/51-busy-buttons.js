@@ -1,6 +1,6 @@
 // Show that a pressed button is working, and ignore a second press. Disabling it would drop its value.
 // A browser does not report a download, and some do not report Stop. So other buttons always work, and the
-// mark ends by itself: quickly for a GET, another tab or a button with `data-download`, which keep the page.
+// mark expires: quickly for a GET, another tab or a button with `data-download`, which keep the page.
 const BRIEF_MS = 1000;
 const LONGEST_MS = window.navigation ? 30_000 : 10_000;
 const ANNOUNCE_MS = 300;
