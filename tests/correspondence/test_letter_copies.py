@@ -149,6 +149,7 @@ def test_only_a_reviewed_request_repeats_an_unknown_outcome(desk):
     assert "may or may not" not in desk.read(desk.status)
 
 
+@pytest.mark.variation
 def test_unknown_outcome_can_be_recorded_as_failed(desk):
     use_backend(GraphBackend(UnknownOutcomeError("timed out")))
     desk.send([TO], [])
@@ -183,6 +184,7 @@ def test_copies_that_went_by_smtp_are_left_out(desk):
     assert desk.states() == ["dispatched"] * 3
 
 
+@pytest.mark.variation
 def test_copies_that_graph_throttled_go_singly_by_smtp(desk):
     use_backend(GraphBackend(MailServerError("429", MailFailure.throttled, timedelta(seconds=30))))
     desk.send()
@@ -235,6 +237,7 @@ def test_letter_over_the_graph_limit_is_refused_and_fails_if_already_queued(desk
     assert (desk.states(), microsoft.send_requests) == (["failed"] * 3, [])
 
 
+@pytest.mark.variation
 def test_subject_must_fit_the_limit_of_exchange(desk, microsoft):
     with pytest.raises(ValidationError):
         desk.send(subject="件" * 256)
@@ -243,6 +246,7 @@ def test_subject_must_fit_the_limit_of_exchange(desk, microsoft):
     assert [mail.subject for mail in microsoft.mail_to(TO)] == ["件" * 255]
 
 
+@pytest.mark.variation
 def test_lasting_failure_tells_staff_what_to_do(desk, microsoft):
     microsoft.expire_secret()
     desk.send()

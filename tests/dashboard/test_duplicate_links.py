@@ -1,6 +1,7 @@
 """Pages that repeat another are linked only when they have something to add."""
 
 import lxml.html
+import pytest
 
 from portal import db
 from portal.drafting.composition.brief import brief_from_toml
@@ -29,6 +30,7 @@ def follow(client, path, *labels):
     return response.text
 
 
+@pytest.mark.variation
 def test_simple_letter_links_to_no_duplicate_and_keeps_every_action(site):
     staff, draft = site.client(site.scenario.staff), f"/drafts/{site.scenario.letter_id}"
     assert "Publish revision" not in read_links(staff, f"{draft}/edit")
@@ -55,6 +57,7 @@ def test_simple_letter_links_to_no_duplicate_and_keeps_every_action(site):
     assert "Void signature" in details
 
 
+@pytest.mark.variation
 def test_earlier_round_and_weighted_rule_are_linked(site):
     first = open_vote(site)
     site.post(site.scenario.staff, f"/rounds/{first}/cancel", page=f"/rounds/{first}", reason="Wrong rule.")
@@ -71,6 +74,7 @@ def test_case_without_a_letter_links_to_invitations(app):
     assert "Invite members to take part" in follow(staff, status, "Invite members")
 
 
+@pytest.mark.variation
 def test_second_letter_links_to_related_letters(site):
     scenario, staff = site.scenario, site.client(site.scenario.staff)
     db.run(

@@ -101,6 +101,7 @@ def test_account_that_awaits_removal_keeps_only_its_letter(acme):
     assert "keep_copied" not in acme.client.get(f"/rounds/{held.id}/signers/{acme.member_id}").text
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("page", PAGES[:2])
 def test_form_never_has_both_boxes_ticked(acme, page):
     getattr(acme, f"open_{page}")()

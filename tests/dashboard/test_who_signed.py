@@ -115,6 +115,7 @@ def test_withdrawal_and_removed_name_show_after_issue(issued):
     assert count_answers(scenario) == ((1, 2, 1, 0), 1)
 
 
+@pytest.mark.variation
 def test_decline_in_a_lapsed_late_round_is_the_last_answer(issued):
     scenario = issued.scenario
     ask_late(issued, 2)
@@ -124,6 +125,7 @@ def test_decline_in_a_lapsed_late_round_is_the_last_answer(issued):
     assert list_answers(scenario) == [SIGNED, SIGNED, DECLINED, DECLINED]
 
 
+@pytest.mark.variation
 def test_voided_late_signature_leaves_the_earlier_decline(issued):
     scenario = issued.scenario
     ask_late(issued, 3)
@@ -138,6 +140,7 @@ def test_voided_late_signature_leaves_the_earlier_decline(issued):
     assert list_answers(scenario) == [SIGNED, SIGNED, SILENT, DECLINED]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("ended", "expected"),
     [("supplement", ("Signed, but not counted", "", "")), ("letter", ("Signed", "Named publicly", "Yes"))],
@@ -151,6 +154,7 @@ def test_late_signature_counts_unless_its_own_supplement_is_withdrawn(issued, en
     assert list_answers(scenario)[:3] == [SIGNED, SIGNED, expected]
 
 
+@pytest.mark.variation
 def test_merged_records_are_one_company_that_keeps_its_signature(issued):
     scenario = issued.scenario
     signer_id, silent_id = scenario.member_ids[1:3]
@@ -164,6 +168,7 @@ def test_merged_records_are_one_company_that_keeps_its_signature(issued):
     assert count_answers(scenario) == ((2, 1, 0, 0), 2)
 
 
+@pytest.mark.variation
 def test_supporters_follow_the_members_and_are_counted_separately(database, make_scenario):
     scenario = make_scenario(2)
     scenario.open("1")
@@ -177,6 +182,7 @@ def test_supporters_follow_the_members_and_are_counted_separately(database, make
     assert (found.supporters, sum(line.approved for line in found.categories)) == (1, 0)
 
 
+@pytest.mark.variation
 def test_answers_to_an_earlier_text_are_shown_but_not_counted(database, make_scenario):
     scenario = make_scenario(3)
     scenario.open("1")
@@ -190,6 +196,7 @@ def test_answers_to_an_earlier_text_are_shown_but_not_counted(database, make_sce
     assert count_answers(scenario) == ((1, 0, 2, 0), 1)
 
 
+@pytest.mark.variation
 def test_sheet_has_the_readers_language_and_date_and_the_name_of_who_answered(database, make_scenario):
     scenario = make_scenario(2, at=datetime(2026, 12, 1, 1, tzinfo=UTC))
     scenario.open("1")

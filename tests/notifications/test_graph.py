@@ -244,6 +244,7 @@ def test_queue_waits_as_long_as_microsoft_asks(installation, microsoft, status):
     assert len(microsoft.send_requests) == 2
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     ("status", "code", "advice"),
     [
@@ -262,6 +263,7 @@ def test_unusable_mailbox_pauses_the_queue(installation, microsoft, status, code
     assert deliver(minutes=1) == 1
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("status", [500, 502, 504])
 def test_server_error_has_an_unknown_outcome_and_loses_no_email(installation, microsoft, status):
     enqueue()
@@ -272,6 +274,7 @@ def test_server_error_has_an_unknown_outcome_and_loses_no_email(installation, mi
     assert [deliver(), deliver(hours=1)] == [0, 1]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("hang", [0, 30])
 def test_lost_reply_has_an_unknown_outcome(installation, microsoft, monkeypatch, hang):
     monkeypatch.setattr(transport, "_TIMEOUT", 1)
@@ -333,6 +336,7 @@ def test_account_that_a_policy_blocks_is_referred_to_the_administrator(installat
     )
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("error", "code"), [("temporarily_unavailable", 90000), ("invalid_request", 90024)])
 def test_busy_sign_in_service_is_not_reported_as_a_lost_sign_in(installation, microsoft, error, code):
     microsoft.refuse_tokens(error, code)
@@ -421,6 +425,7 @@ def test_outage_is_reported_only_if_it_recurs(installation, monkeypatch, closed_
 # --- SMTP ---
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("scheme", "drip"), [("smtp", b""), ("smtp", b"220-wait\r\n"), ("smtps", b"")])
 def test_check_gives_up_on_a_server_that_never_finishes(installation, monkeypatch, scheme, drip):
     def serve():

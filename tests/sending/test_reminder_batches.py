@@ -41,6 +41,7 @@ def test_each_signer_in_a_batch_is_reminded_by_their_own_rules(office_on_each_da
     assert remind(office, view).sent == 0
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_failure_midway_leaves_no_reminder_email_or_log_entry(office_on_each_database, monkeypatch):
     office = office_on_each_database

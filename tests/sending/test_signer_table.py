@@ -121,6 +121,7 @@ def test_select_all_adds_unlisted_members_and_remove_all_empties_table(user):
     assert user.send(remove_all="1").send(422).column("company") == []
 
 
+@pytest.mark.variation
 def test_members_are_folded_and_new_or_invalid_rows_are_open(user):
     user.send(422, lines=f"{ACME}\n{YUHI}\nDelta GmbH; Uta Brandt; uta@")
     page = lxml.html.fromstring(user.page)
@@ -134,6 +135,7 @@ def test_unticked_row_is_not_saved(user):
     assert [signer.company for signer in user.saved] == ["Yuhi Ltd"]
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("tick", [{"keep_0": "1", "update_table": "1"}, {"select_all": "1"}])
 def test_unticked_row_keeps_what_was_typed_until_it_is_ticked_again(user, office, tick):
     user.send(lines=f"{ACME}\n{YUHI}").send(update_table="1", keep_0=[], keep_1=[], name_0="Jane Ito")
@@ -149,6 +151,7 @@ def test_client_that_sends_no_tick_boxes_keeps_every_row(user):
     assert len(user.saved) == 1
 
 
+@pytest.mark.variation
 def test_change_to_unticked_member_stays_in_view(user, office):
     name = f"name_{office.members['Acme, Inc.']}"
     user.submit(200, **{name: "Jane Ito", "update-table": "1"})

@@ -85,6 +85,7 @@ def test_result_of_one_file_is_not_used_for_another(user, clean, store):
     assert confirm(user, staged_file=store.put(b"%PDF other")) == digest_bytes(b"%PDF other, cleaned")
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("loss", ["no report", "damaged report", "no cleaned file", "other release"])
 def test_pdf_without_a_usable_result_is_cleaned_once_more(user, clean, store, monkeypatch, loss):
     """A form that was opened in 0.9.0 has both files and no report."""

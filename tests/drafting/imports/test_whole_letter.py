@@ -3,6 +3,7 @@
 import re
 from xml.sax.saxutils import escape
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from lxml import etree
@@ -141,6 +142,7 @@ def read_printed(imported, language):
     return fold("".join([*read(layout_opening(letter, language, LetterText(letter, language))), *texts]))
 
 
+@pytest.mark.variation
 @settings(max_examples=20_000 if SOAK else 200)
 @given(letters(), st.sampled_from([import_word, import_markdown]))
 def test_every_line_is_printed_in_order_or_shown_as_left_out(letter, read):

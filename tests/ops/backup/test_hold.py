@@ -225,6 +225,7 @@ def test_letter_that_no_checkpoint_covered_keeps_a_proof_under_its_key(issued):
     assert issued.installation.log_key.origin + "\n" in db.fetch(get_log_proof, issued.letter.id)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("is_restored", [False, True])
 def test_backup_missed_before_the_answer_is_not_overdue(scenario, installation, tmp_path, is_restored):
     settings = replace(installation.settings, backup_dir=tmp_path)
@@ -241,6 +242,7 @@ class Killed(BaseException):
     pass
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(
     "last_step", [pytest.param(n, marks=[] if n == 2 else pytest.mark.variation) for n in range(6)]
 )

@@ -119,6 +119,7 @@ def test_bad_backups_are_explained_and_the_page_still_works(site, pipe, monkeypa
     assert not any(b"three words" in path.read_bytes() for path in files)
 
 
+@pytest.mark.variation
 def test_page_names_the_command_if_another_server_runs_the_site(site):
     page = site.browser.get(site.path)
     assert "restore FILE --recover" in page
@@ -133,6 +134,7 @@ def test_restore_leaves_an_installation_that_was_set_up_meanwhile(site, pipe):
     assert "already contains data" in str(rollback.read_failure(site.settings))
 
 
+@pytest.mark.variation
 def test_failed_restore_puts_the_keys_back_and_the_page_says_why(site, pipe, monkeypatch):
     def recover(*_args, house, passphrase):
         (house.settings.keys_dir / "log.seed").write_text(passphrase)

@@ -121,6 +121,7 @@ def connect(browser, microsoft, **changed) -> None:
     assert browser.post(CONFIRM, page=PAGE, state=get_state(page)) == PAGE
 
 
+@pytest.mark.variation
 def test_page_shows_only_the_chosen_services_fields(browser):
     def list_fields(query):
         page = browser.get(PAGE + query)
@@ -132,6 +133,7 @@ def test_page_shows_only_the_chosen_services_fields(browser):
     assert list_fields("?service=other") == ["host", "user"]
 
 
+@pytest.mark.variation
 def test_google_needs_only_an_address_and_an_app_password(browser, settings, monkeypatch):
     monkeypatch.setattr(views, "check_mail_server", lambda _settings: None)
     assert "Enter one email address" in browser.post(
@@ -179,6 +181,7 @@ def test_failing_settings_are_saved_but_not_done_until_they_work(browser, settin
     assert not is_done(browser)
 
 
+@pytest.mark.variation
 def test_settings_are_saved_untested_over_the_rate_limit(browser, monkeypatch):
     tested = []
     monkeypatch.setattr(views, "check_mail_server", tested.append)
@@ -192,6 +195,7 @@ def test_settings_are_saved_untested_over_the_rate_limit(browser, monkeypatch):
     assert not is_done(browser)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize("is_test_email", [True, False])
 def test_an_email_shows_that_untested_settings_work(browser, settings, is_test_email):
     with running_mail_server() as smtp:
@@ -205,6 +209,7 @@ def test_an_email_shows_that_untested_settings_work(browser, settings, is_test_e
     assert is_done(browser)
 
 
+@pytest.mark.variation
 def test_results_of_former_settings_do_not_count(browser):
     with running_mail_server() as smtp:
         browser.post(PAGE, **SERVER, port=smtp.port)
@@ -244,6 +249,7 @@ def test_mailbox_is_used_only_once_confirmed(app, browser, microsoft, settings, 
     assert microsoft.mail_to(ADMIN)
 
 
+@pytest.mark.variation
 def test_account_without_a_mailbox_is_not_done_until_it_works(browser, microsoft):
     connect(browser, microsoft)
     microsoft.has_licence = False
@@ -303,6 +309,7 @@ def test_only_the_mailbox_shown_in_this_session_can_be_confirmed(app, browser, m
     assert load_stored(settings)["RENSHO_MAIL_FROM"] == microsoft.address
 
 
+@pytest.mark.variation
 def test_failed_sign_in_names_its_cause_and_can_be_repeated(browser, microsoft):
     enter_application(browser, microsoft, client_secret="wrong")
     assert "accept the request" in follow(browser, get_callback(browser, microsoft, accept=False))

@@ -219,6 +219,7 @@ def test_restricted_signer_signs_again_after_a_postal_correction(letter, steps):
     assert letter.list_counted() == [1, 2]
 
 
+@pytest.mark.variation
 def test_email_says_why_only_a_recipient_only_signer_is_asked_again(letter):
     letter.sign(1, "addressee")
     letter.sign(2)

@@ -157,6 +157,7 @@ def test_unsubmitted_changes_are_neither_shown_nor_submitted(scenario, schedule)
     assert (saved.state, saved.count, saved.undoable) == ("draft", 2, False)
 
 
+@pytest.mark.variation
 def test_list_that_is_open_for_editing_stays_submitted(scenario):
     sign_list(scenario)
     run_as(scenario, 0, reopen_list, stays_submitted=True)
@@ -164,6 +165,7 @@ def test_list_that_is_open_for_editing_stays_submitted(scenario):
     assert get_latest(scenario).state == "submitted"
 
 
+@pytest.mark.variation
 @pytest.mark.both_databases
 def test_returned_list_keeps_its_state_and_review_notes(scenario):
     sign_list(scenario)
@@ -213,6 +215,7 @@ def test_strict_letter_allows_no_removal(database):
         remove(strict, 1)
 
 
+@pytest.mark.variation
 @pytest.mark.parametrize(("closes", "effect"), [(False, "no longer be met"), (True, "stays valid")])
 def test_preview_gives_the_effect_on_the_quorum_and_stores_nothing(scenario, closes, effect):
     sign_list(scenario, rule={"condition": TWO_WORKS})
@@ -225,6 +228,7 @@ def test_preview_gives_the_effect_on_the_quorum_and_stores_nothing(scenario, clo
     assert get_verdict(scenario).reached is closes
 
 
+@pytest.mark.variation
 def test_preview_shows_the_passages_and_exhibits_that_keep_the_title(scenario):
     exhibit = db.fetch(evidence.load_exhibits, scenario.campaign_id)[0]
     title = f"Clip like “{SECRET.title}”"
