@@ -100,7 +100,7 @@ def test_status_and_reports_offer_the_sheet_and_include_a_late_name(issued):
         (link,) = lxml.html.fromstring(html).xpath(
             "//a[. = 'Who signed (CSV)'][not(ancestor::details)]/@href"
         )
-        assert staff.get(link).data == export(scenario)
+        assert staff.get(link).data == export(scenario, zone="Asia/Tokyo")
     assert "Quorum met" in html
     assert "3 of 4 companies have signed." in html
 
