@@ -277,3 +277,25 @@ def test_blanked_contact_whose_address_was_corrected_signs_when_entered_again(dr
     change(draft, people.correct_person, email=EMAIL, person=RIN)
     set_contact(KANA)
     assert entries(draft)[EMAIL].is_signer
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("address", "typed", "expected"),
+    [
+        ("", {}, CompanyPerson(RIN.email, KANA.name, KANA.title, "ja")),
+        ("", {"name": RIN.name, "title": "", "language": ""}, RIN),
+        (EMAIL, {}, CompanyPerson(RIN.email)),
+    ],
+    ids=["suggested", "overwritten", "contact with an address"],
+)
+def test_add_signer_suggests_only_a_contact_without_an_address(app, draft, address, typed, expected):
+    contact = replace(KANA, email=address, language="ja")
+    row = people.with_contact(members.MemberRow(names={"en": "Otter Films Ltd"}), contact)
+    member_id = db.run(members.create_member, draft.staff, row=row).id
+    client = client_for(app, draft.staff.person_id)
+
+    post_form(client, f"/members/{member_id}/people/signer", "email", email=RIN.email, **typed)
+
+    listed = db.read(list_people, draft.staff, member_id=member_id)
+    assert [entry.person for entry in listed if entry.is_signer] == [expected]

@@ -227,6 +227,8 @@ def choose_signer(member_id: str) -> ResponseReturnValue:
     form = _PersonForm(data=asdict(entry.person) if entry else None).bind_to(entry.id if entry else member_id)
     if entry:
         form.email.data = entry.person.email
+    elif not form.is_submitted():
+        _suggest_contact(form, db.read(members.get_member, act, member_id=member_id))
     cases = db.read(changes.list_open_cases, act, member_id=member_id, email=entry.key if entry else "")
     form.offer_cases([view.stage for view in cases.values()])
     former = next((other for other in people if other.is_signer and other is not entry), None)
@@ -245,6 +247,13 @@ def choose_signer(member_id: str) -> ResponseReturnValue:
             message = msg("%(name)s is now the signer.", name=form.person.name or form.person.email)
             return _return_to_company(message, member_id)
     return _render("signer", member_id, form, entry, former=former and former.person)
+
+
+def _suggest_contact(form: _PersonForm, member: members.MemberView) -> None:
+    """Fill in a contact who has no email address yet, and so is not among the company's people."""
+    if not member.contact_email:
+        form.name.data, form.title.data = member.contact_name, member.contact_title
+        form.language.data = member.contact_language
 
 
 def _find_entry(member_id: str, people: Sequence[PersonEntry]) -> PersonEntry:
