@@ -56,13 +56,14 @@ def save_answer(page: SigningPage, form: SignoffForm) -> bool:
 
 def restore_answer(page: SigningPage, form: SignoffForm) -> bool:
     """Put what was kept into a new form. Return True if that changes its decision or consents."""
-    saved, before = _read(page), form.answer()
+    saved, before, listing = _read(page), form.answer(), form.listing.data
     if saved is None or saved["for"] != _identify(page):
         return False
     for name, value in saved["values"].items():
         form[name].data = value
     # The choices were made without knowing any later ones, so a wider choice still needs confirmation.
-    if is_changed := form.answer() != before:
+    # A listing that follows the naming can be the same now, and become wider with the naming.
+    if (is_changed := form.answer() != before) or form.listing.data != listing:
         form.earlier.data = (
             digest_earlier(None) if saved["earlier"] in (UNSEEN, None, "") else saved["earlier"]
         )

@@ -76,6 +76,17 @@ def test_detour_does_not_widen_earlier_choice(site, link):
 
 
 @pytest.mark.variation
+@pytest.mark.parametrize(("naming", "listing"), [("unnamed", "withheld"), ("addressee", "addressee")])
+def test_detour_does_not_let_a_restricted_list_follow_a_wider_name(site, round_id, link, naming, listing):
+    sign(link, title="Director", naming=naming, listing=listing)
+    empty = {"reason": "", "reservation": ""}  # As a browser sends them, without a line break.
+    page = open_link(site).press("View your company’s answer", naming=naming, **empty).enter_code("Continue")
+    page = page.press("Approve and sign", naming="public")
+    assert "chose differently last time" in page.text
+    assert page.value("listing") == listing
+
+
+@pytest.mark.variation
 @pytest.mark.parametrize("detour", ["Comment on the letter", "Ask someone else to sign"])
 def test_long_list_survives_a_detour(link, detour):
     text = "\n".join(map(chr, random.Random(0).sample(range(0x4E00, 0x9FA0), 2_000)))
