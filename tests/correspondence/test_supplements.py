@@ -1,5 +1,6 @@
 """Members join later, withdraw or remove their names, while the issued letter stays unchanged."""
 
+import lxml.html
 import pytest
 
 from portal import db
@@ -9,6 +10,7 @@ from portal.dashboard import member_merge
 from portal.dashboard.progress import get_current_letter
 from portal.drafting import corrections, working_copy
 from portal.drafting.models import Letter
+from portal.drafting.service import load_letter
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.issuance import service as issuance
@@ -101,6 +103,34 @@ def test_supplement_text_is_fixed_and_its_roll_excludes_earlier_signers(app_and_
     scenario.staff = scenario.at(scenario.staff, AT.replace(year=2040))  # the demands were due long ago
     scenario.open("1", deadline=DEADLINE.replace(year=2040))
     assert list_roll_members(scenario) == [3, 4]
+
+
+@pytest.mark.variation
+def test_supplement_offers_comments_but_no_changes_to_its_text(app_and_letter):
+    app, issued = app_and_letter
+    original, supplement = issued.letter.letter_id, issued.start_supplement()
+    issued.scenario.open("1")
+    member = client_of(app, issued.member(3))
+    for letter_id, is_offered in (original, True), (supplement, False):
+        path = f"/revisions/{db.fetch(load_letter, letter_id).latest.id}"
+        revision = member.get(path).text
+        (passage_path, *_) = lxml.html.fromstring(revision).xpath("//a[.='Add comment']/@href")
+        passage = member.get(passage_path).text
+        assert "Add comment" in passage
+        offers = (
+            "Propose a change" in revision,
+            "Upload edited Word" in revision,
+            "Submit proposal" in passage,
+        )
+        assert offers == (is_offered,) * 3
+
+
+@pytest.mark.variation
+def test_only_an_unissued_letter_offers_to_be_discarded(app_and_letter):
+    app, issued = app_and_letter
+    staff = client_of(app, issued.scenario.staff)
+    assert "Discard letter" in staff.get(f"/drafts/{issued.start_supplement()}").text
+    assert "Discard letter" not in staff.get(f"/drafts/{issued.letter.letter_id}").text
 
 
 def test_supplement_to_a_withdrawn_letter_cannot_be_started_or_issued(app_and_letter):
