@@ -296,7 +296,7 @@ class Actors:
         sent_at = datetime.now(UTC)
         mails = self._deliver_mail() if offer.is_post else []
         if reads_as("^(Replace all links|Send request)", tab.button):
-            self._end_links(mails, sent_at, is_resent=tab.button.startswith("Replace all links"))
+            self._end_links(tab, mails, sent_at, keeps_copied=_is_ticked("keep_copied", offer, entry))
         for url in result.tree.xpath("//input[@id='sign-on-url']/@value"):
             self._sign_on_link = Offer("the sign-on link", url)
         if (
@@ -332,14 +332,31 @@ class Actors:
                     person.role = Role.supporter
         return mails
 
-    def _end_links(self, mails: list[Mail], at: datetime, *, is_resent: bool) -> None:
-        """Record that a request to a new person, or a resent one, revokes that company's earlier links."""
+    def _end_links(self, tab: Tab, mails: list[Mail], at: datetime, *, keeps_copied: bool) -> None:
+        """Record which of a company's links are revoked by a request to a new person, or by a resent one.
+
+        A new signer ends nobody's copies. Only staff also end a request for the works list. A signer who
+        stays copied keeps their links, unless staff replaced them.
+        """
+        is_resent, is_staff = tab.button.startswith("Replace all links"), tab.person.is_staff
         for mail in mails:
             recipient = self.cast.find(mail.to)
-            if recipient and not recipient.is_staff and (len(recipient.inbox) == 1 or is_resent):
-                for person in self.cast:
-                    if person.company == recipient.company and recipient.role in {Role.signer, person.role}:
+            if not recipient or recipient.is_staff or not (len(recipient.inbox) == 1 or is_resent):
+                continue
+            for person in self.cast:
+                is_affected = recipient.role is person.role or (is_staff and recipient.role is Role.signer)
+                if person.company != recipient.company or not is_affected:
+                    continue
+                if is_resent:
+                    person.links_ended_at = at
+                elif person is not recipient and not person.is_replaced:
+                    person.is_replaced = True
+                    if is_staff or not keeps_copied:
                         person.links_ended_at = at
+
+
+def _is_ticked(name: str, offer: Offer, entry: Entry) -> bool:
+    return any(entry.values.get(name, box.default) for box in offer.fields if box.name == name)
 
 
 def _list_mails(person: Person) -> list[Mail]:

@@ -55,6 +55,8 @@ class Person:
     used_code: Mail | None = None
     links_ended_at: datetime | None = None
     """When the person was last replaced or their link was resent, which revokes the links sent until then."""
+    is_replaced: bool = False
+    """Whether someone else has taken over. The person may stay copied, but can never sign."""
 
     @property
     def is_staff(self) -> bool:
@@ -90,7 +92,7 @@ def find_company(offer: Offer) -> str | None:
     """Return the company that is named nearest to a button."""
     for ancestor in offer.element.iterancestors():
         text = get_text(ancestor)
-        if matches := [company for company in COMPANIES if company in text]:
+        if matches := [company for company in (*COMPANIES, *OUTSIDERS) if company in text]:
             return matches[0]
     return None
 

@@ -55,8 +55,12 @@ class SupporterCheck:
             or goals.ACCEPT_REQUEST.is_met_by(step.offer)
             or goals.REJECT_REQUEST.is_met_by(step.offer)
         )
+        # A visitor who gives a member's name can also be accepted as a supporter.
+        supporter_ids = {row.id for row in self._records.list_rows("member") if row.is_supporter}
         members = [
-            row for row in self._records.list_rows("roll_entry") if min(row.names.values()) not in OUTSIDERS
+            row
+            for row in self._records.list_rows("roll_entry")
+            if min(row.names.values()) not in OUTSIDERS and row.member_id not in supporter_ids
         ]
         answered = {(row.round_id, row.member_id) for row in self._records.list_rows("signoff")}
         for round_id, verdict in self._verdicts.items():

@@ -77,7 +77,7 @@ class WishRecorder:
             picks = (
                 self._submitted.get(request["sent_to"], ()) if request else self._recorded.pop(company, ())
             )
-        elif tab.mail and tab.person.has_lost(tab.mail):
+        elif tab.person.is_replaced or (tab.mail and tab.person.has_lost(tab.mail)):
             yield f"Replaced signer: {tab.person} signed"
         for pick in self._unsent.pop(tab.browser, ()):
             if pick.name not in {other.name for other in picks} and pick.name in {"naming", *chosen}:
