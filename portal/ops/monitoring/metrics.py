@@ -22,7 +22,6 @@ from prometheus_client.registry import Collector
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal._compat import get_original_name
 from portal.audit import log
 from portal.core.actor import Actor, system_actor
 from portal.jobs import queue
@@ -104,14 +103,14 @@ def _lock_metrics_dir(folder: Path) -> Any:
 
 
 def get_use_case_label(use_case: Callable[..., Any]) -> str:
-    """Return the ``use_case`` label: the function's name in version 0.1, so that renames break no dashboard.
+    """Return the ``use_case`` label: the function's module and name.
 
     A nested function gets the name of the function around it.
     """
     while isinstance(use_case, partial):
         use_case = use_case.func
     name = getattr(use_case, "__qualname__", type(use_case).__name__).partition(".<locals>")[0]
-    return get_original_name(use_case.__module__, name).removeprefix("portal.")
+    return f"{use_case.__module__}.{name}".removeprefix("portal.")
 
 
 class _DatabaseCollector(Collector):
