@@ -1,6 +1,5 @@
-"""Describe and compare an application's routes, commands, settings and API."""
+"""Describe and compare an application's commands, settings and API."""
 
-import re
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -10,23 +9,21 @@ from flask import Flask
 from tools.surface.fields import Field, Fields, compare_inputs, compare_outputs
 from tools.surface.openapi import describe_api
 from tools.surface.settings import find_settings
+from tools.surface.snapshot import Surface
 
-_Surface = dict[str, dict[str, Fields]]
 
-
-def describe_application(app: Flask, folder: Path) -> _Surface:
-    """Return the fields of each route, command, setting, request and response. *folder* is scratch space."""
+def describe_application(app: Flask, folder: Path) -> Surface:
+    """Return the fields of each command, setting, request and response. *folder* is scratch space."""
     with app.app_context():
         commands = dict(_iter_commands(app.cli.commands["portal"], "rensho"))
     return {
-        "routes": {route: {} for route in _iter_routes(app)},
         "commands": commands,
         "settings": {name: {} for name in find_settings(folder)},
         **describe_api(app.test_client().get("/api/v1/openapi.json").get_json()),
     }
 
 
-def compare_application(released: _Surface, current: _Surface) -> Iterator[str]:
+def compare_application(released: Surface, current: Surface) -> Iterator[str]:
     """Yield each change that could break a program written for the release."""
     for section, entries in current.items():
         compare = compare_outputs if section == "responses" else compare_inputs
@@ -35,13 +32,6 @@ def compare_application(released: _Surface, current: _Surface) -> Iterator[str]:
                 yield from (f"{name}: {problem}" for problem in compare(fields, entries[name]))
             else:
                 yield f"{name} was removed"
-
-
-def _iter_routes(app: Flask) -> Iterator[str]:
-    for rule in app.url_map.iter_rules():
-        path = re.sub(r"(string:)?\w+>", ">", rule.rule)  # Clients do not see a variable's name.
-        for method in set(rule.methods or ()) - {"HEAD", "OPTIONS"}:
-            yield f"{method} {path}"
 
 
 def _iter_commands(command: click.Command, name: str) -> Iterator[tuple[str, Fields]]:
