@@ -1,3 +1,3 @@
 """Rensho: one letter, written, approved and sent under the names of all who agreed."""
 
-__version__ = "1.0.0"
+__version__ = "2.0.0"

@@ -182,6 +182,7 @@ PAGE_TEXT: Final = """# Permissions
 
 [permissions.csv](permissions.csv) lists each route with its action and roles, \
 or the reason why it needs no session.
+Most of those routes are [internal](../upgrading.md#what-every-release-promises).
 `make access` generates it and this page from the routes and `POLICY` in `portal/core/permissions.py`.
 To choose a role, read `/help/roles` in the portal.
 
