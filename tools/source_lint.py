@@ -40,15 +40,14 @@ def find_secrets(root: Path) -> Iterator[str]:
 def find_foreign_model_imports(graph: grimp.ImportGraph) -> Iterator[str]:
     """Yield a problem for each import of a package's models from outside, which must call its service.
 
-    A package's deprecated definitions count as part of it. An import contract's wildcards cannot express
-    "the same package".
+    An import contract's wildcards cannot express "the same package".
     """
     models = graph.find_matching_modules("portal.*.models")
     if not models:
         yield "portal: no models to check"
     for module in sorted(models):
         package = module.split(".")[1]
-        allowed = (f"portal.{package}.", f"portal._deprecated.{package}", "portal.models")
+        allowed = (f"portal.{package}.", "portal.models")
         for importer in sorted(graph.find_modules_that_directly_import(module)):
             if not importer.startswith(allowed):
                 yield f"{importer}: imports {module}, which is private to its package"

@@ -7,9 +7,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal._deprecated.campaigns import count_participants_by_state
 from portal.campaigns import service as campaigns
 from portal.campaigns.models import PARTICIPATION_TRANSITIONS, STAGE_TRANSITIONS, ParticipationState, Stage
+from portal.campaigns.participation import list_participants
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.ids import new_id
@@ -128,12 +128,8 @@ def test_invited_members_join_decline_and_leave_and_each_step_is_logged(actors):
     assert left.state == "left"
     with pytest.raises(Conflict):
         answer(actors, campaign, actors.other_member)
-    assert db.read(lambda s, _a: count_participants_by_state(s, [campaign.id]), actors.staff)[
-        campaign.id
-    ] == {
-        "joined": 1,
-        "left": 1,
-    }
+    participants = db.fetch(list_participants, campaign.id)
+    assert sorted(participant.state for participant in participants) == ["joined", "left"]
     assert db.read(list_log_kinds, actors.staff) == [
         "campaigns:campaign:created",
         "campaigns:participation:invited",

@@ -10,11 +10,12 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal._deprecated.dashboard import get_campaign_board, list_progress_steps
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.dashboard import filters
+from portal.dashboard.company_table import load_all_companies
 from portal.dashboard.last_contact import get_last_contacts
+from portal.dashboard.progress import get_campaign_status
 from portal.drafting import read_confirmations
 from portal.members.invitations.service import create_invitation
 from portal.members.models import Seat
@@ -43,7 +44,8 @@ class Voting:
         self.path = f"/campaigns/{self.scenario.campaign_id}/board"
 
     def board(self):
-        return db.read(get_campaign_board, self.scenario.staff, self.scenario.campaign_id)
+        status = db.read(get_campaign_status, self.scenario.staff, self.scenario.campaign_id)
+        return db.read(load_all_companies, self.scenario.staff, status)[0]
 
     def contacts(self):
         """Return each member's last contact, in scenario order."""
@@ -64,7 +66,7 @@ def voting(app):
     return Voting(app, 3)
 
 
-def test_board_shows_each_members_progress_steps(voting):
+def test_board_shows_each_members_progress(voting):
     scenario = voting.scenario
     scenario.sign(0, at=NOW - DAY)
     scenario.sign(1, "decline", reason="No.", at=NOW - DAY)
@@ -73,14 +75,8 @@ def test_board_shows_each_members_progress_steps(voting):
         scenario.signatories[scenario.member_ids[2]],
         revision_id=scenario.round.revision_id,
     )
-    steps = {
-        line.member_id: [state for _, state in list_progress_steps(line)] for line in voting.board().lines
-    }
-    assert [steps[member_id] for member_id in scenario.member_ids] == [
-        ["done", "done", "open", "done", "done"],
-        ["done", "done", "open", "done", "no"],
-        ["done", "done", "open", "done", "open"],
-    ]
+    progress = {line.member_id: line.progress for line in voting.board().lines}
+    assert [progress[member_id] for member_id in scenario.member_ids] == ["approved", "declined", "read"]
 
 
 @pytest.mark.variation

@@ -3,7 +3,6 @@
 import pytest
 
 from portal import db
-from portal._deprecated.dashboard import get_campaign_board, query_groups
 from portal.dashboard import progress
 from portal.signoffs import tally
 from portal.signoffs.quorum.evaluation import evaluate_quorum
@@ -43,9 +42,11 @@ def test_sql_grouped_tally_equals_per_member_tally(database, make_scenario):
             text.render("en") for text in expected.missing
         ]
 
-        board = get_campaign_board(session, act, scenario.campaign_id)
+        status = progress.get_campaign_status(session, act, scenario.campaign_id)
         member_ids = tuple(progress.list_board_member_ids(session, act, scenario.campaign_id))
-        assert progress.load_board_rows(session, act, board, member_ids) == board.lines
+        assert progress.load_board_rows(session, act, status, member_ids) == progress.load_board_rows(
+            session, act, status
+        )
 
     db.read(compare, scenario.staff)
 
@@ -59,7 +60,6 @@ def test_identical_answers_do_not_increase_rows_fetched_for_totals(database, mak
         with count_queries() as queries:
             tally.get_verdict(session, round_.id, act.at)
             tally.count_open_reservations(session, round_.id, act.at)
-            query_groups(session, scenario.campaign_id, "", round_.id)
         return queries
 
     unanswered = db.read(load_totals, scenario.staff)

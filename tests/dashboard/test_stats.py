@@ -11,12 +11,12 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal._deprecated.dashboard import get_campaign_board
 from portal.campaigns import service as campaigns
 from portal.campaigns.models import Stage as CampaignStage
 from portal.core.errors import Forbidden, NotFound
 from portal.core.permissions import Role
 from portal.dashboard import stats
+from portal.dashboard.progress import get_campaign_status
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import brief_from_toml
 from portal.signoffs import service as signoffs
@@ -295,7 +295,7 @@ def test_board_shows_letter_under_vote_rather_than_newer_draft(app):
     scenario = open_vote()
 
     def board_letter_id() -> str:
-        letter = db.read(get_campaign_board, scenario.staff, scenario.campaign_id).letter
+        letter = db.read(get_campaign_status, scenario.staff, scenario.campaign_id).letter
         assert letter is not None
         return letter.id
 

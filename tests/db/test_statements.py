@@ -159,22 +159,3 @@ def test_listeners_see_every_execution_of_a_prepared_query(database):
 def test_a_prepared_query_accepts_a_constant_without_a_literal_form(database):
     constant = sa.literal({"a": 1}, sa.JSON)
     assert read(db.prepared_query(lambda: sa.select(constant))) == [({"a": 1},)]
-
-
-@ON_POSTGRES
-@pytest.mark.filterwarnings("ignore::DeprecationWarning")
-def test_deprecated_statement_classes_return_the_same_rows(database):
-    from portal.db.compiled import CompiledStatement
-    from portal.db.reused_cursors import ReusedCursorQuery
-
-    run(db.bulk_insert, LogHead.__table__, [{"id": 1, "size": 5}])
-    select = sa.select(LogHead.size, sa.literal({"a": 1}, db.Json).label("constant"))
-    select = select.where(LogHead.id == sa.bindparam("key"))
-    statement = CompiledStatement(select, database.read.dialect)
-    query = ReusedCursorQuery(select, database.read.dialect)
-    assert statement.only_reads
-    assert query.is_supported
-    with database.read.connect() as connection:
-        [row] = query.fetch(connection.connection, {"key": 1})
-    assert (row.size, row.constant) == (5, {"a": 1})
-    assert statement.rows_alone(database.read, {"key": 1}) == [row]

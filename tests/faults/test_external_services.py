@@ -11,7 +11,6 @@ from urllib.parse import urlsplit
 import pytest
 
 from portal import db
-from portal._deprecated.letters import iter_available_authorities
 from portal.api.webhooks import delivery
 from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
@@ -20,6 +19,7 @@ from portal.identity.sso import discovery
 from portal.identity.sso.errors import OidcError
 from portal.jobs.worker import Worker
 from portal.letters.seal import timestamps
+from portal.letters.seal.timestamps import TimestampAuthority, TimestampError
 from portal.lib import http_client
 from portal.lib.storage import s3 as buckets
 from portal.lib.storage.backend import StorageUnavailableError
@@ -125,10 +125,13 @@ class TimeStamp(ExternalService):
         self.url = f"https://localhost:{port}/tsa"
 
     def assert_fails(self, _at):
-        assert list(iter_available_authorities([self.url], self.limit)) == []
+        authority = TimestampAuthority(self.url)
+        authority.seconds = self.limit
+        with pytest.raises(TimestampError):
+            authority.fetch_certificate_status()
 
     def assert_recovers(self):
-        assert len(list(iter_available_authorities([self.url], 10))) == 1
+        TimestampAuthority(self.url).fetch_certificate_status()  # Raises unless the timestamp is valid.
 
 
 class SignIn(ExternalService):

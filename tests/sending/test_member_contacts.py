@@ -7,13 +7,13 @@ import lxml.html
 import pytest
 
 from portal import db
-from portal._deprecated.inferred_signers import find_replaced_signers
 from portal.api.v1.members import MemberEntry
 from portal.core.permissions import Role
 from portal.dashboard import member_merge
 from portal.dashboard.signers import list_signers
 from portal.identity import service as identity
 from portal.members import service as members
+from portal.members.people.signers import is_company_signer
 from portal.privacy import data_export, erasure
 from portal.sending import service as sending
 from portal.sending.signers import Signer
@@ -77,7 +77,7 @@ def test_later_choice_of_contact_or_signer_is_suggested(office_on_each_database)
     assert suggest() == (EVE, "")
     import_list(next(staff), f"Acme, Inc., Jane Smith, {JANE}")
     assert suggest() == (JANE, "")
-    assert not db.fetch(find_replaced_signers, {acme: JANE})
+    assert db.fetch(is_company_signer, acme, JANE)
 
 
 def test_clients_that_omit_the_name_and_title_keep_them(app, office):

@@ -7,11 +7,11 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal._deprecated.inferred_signers import get_current_signers
 from portal.campaigns import service as campaigns
 from portal.dashboard import member_merge
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
+from portal.members.people.signers import get_company_signers
 from portal.members.privacy import erase_person
 from portal.rehearsal.scenario import publish_working_copy
 from portal.sending import service as sending
@@ -131,7 +131,7 @@ def test_imported_title_is_shown_on_company_page_and_does_not_pass_to_successor(
     assert acme in site.get(office.staff, "/members?signatory=yes")
     assert "Head of Rights" in site.get(office.staff, f"/members/{acme}")
     assert appoint(office, "Bob Ray", JANE).title == ""
-    assert db.fetch(get_current_signers, None)[acme].title == ""
+    assert db.fetch(get_company_signers, None)[acme].title == ""
     table = SignerTable()
     table.add(TITLED)
     table.edit({"name-0": "Bob Ray", "title-0": "Head of Rights"})
@@ -168,7 +168,7 @@ def test_replaced_signer_stays_the_contact_only_if_staff_entered_it(office_on_ea
     office = office_on_each_database
     lines = f"Acme, Jane Smith, legal@acme.example\nAozora, Taro Yamada, {YAMADA}"
     office.send(lines, act=replace(office.staff, at=office.staff.at + timedelta(seconds=1)))
-    for member_id in db.fetch(get_current_signers, None):
+    for member_id in office.column("SELECT member_id FROM roll_entry"):
         appoint(office, "Bob Ray", BOB, member_id)
     contacts = office.column("SELECT contact_email FROM member")
     assert ("legal@acme.example" in contacts, YAMADA in contacts) == (True, False)

@@ -2,7 +2,6 @@
 
 import pytest
 
-from portal._deprecated.signers import format_signers, parse_signers
 from portal.lib.company_names import get_base_key
 from portal.sending.signers import Signer, read_signer_table
 
@@ -27,9 +26,8 @@ JANE = ("Jane Smith", "jane@acme.example")
     ],
 )
 def test_signer_line_is_parsed_in_common_formats(text, company):
-    signers, errors = parse_signers(text)
-    assert (signers, errors) == ((Signer(company, *JANE),), ())
-    assert parse_signers(format_signers(signers)) == (signers, ())
+    table = read_signer_table(text)
+    assert (table.signers, table.problems) == ((Signer(company, *JANE),), ())
 
 
 @pytest.mark.parametrize(
@@ -48,8 +46,9 @@ def test_signer_line_is_parsed_in_common_formats(text, company):
     ids=range(9),
 )
 def test_unparsable_signer_line_is_reported_with_line_number(line):
-    signers, (error,) = parse_signers(f"Beta, Bo, bo@beta.example\n\n{line}")
-    assert (len(signers), str(error.location)) == (1, "Line 3")
+    table = read_signer_table(f"Beta, Bo, bo@beta.example\n\n{line}")
+    (error,) = table.problems
+    assert (len(table.signers), str(error.location)) == (1, "Line 3")
 
 
 def test_company_names_match_regardless_of_case_width_and_legal_form():
@@ -78,11 +77,11 @@ def test_extra_column_is_not_merged_into_company_name():
 
 
 def test_stray_quotes_do_not_merge_signer_lines():
-    assert len(parse_signers('Acme\t"Jane\tjane@acme.example\nBeta\tBo"\tbo@beta.example')[0]) == 2
+    assert len(read_signer_table('Acme\t"Jane\tjane@acme.example\nBeta\tBo"\tbo@beta.example').signers) == 2
 
 
 def test_signer_display_name_may_start_with_family_name():
-    (signer,), _ = parse_signers("Acme, Smith, Jane <jane@acme.example>")
+    (signer,) = read_signer_table("Acme, Smith, Jane <jane@acme.example>").signers
     assert (signer.company, signer.name) == ("Acme", "Smith, Jane")
 
 

@@ -34,7 +34,7 @@ def test_source_lint_fails_on_private_key_or_password(tmp_path: Path, graph, cap
 
 
 def test_source_lint_allows_model_imports_only_within_their_package(tmp_path: Path, graph, capsys) -> None:
-    graph.add_import(importer="portal._deprecated.works", imported="portal.works.models")
+    graph.add_import(importer="portal.works.exports", imported="portal.works.models")
     assert source_lint.main(tmp_path, graph) == 0
     graph.add_import(importer="portal.letters.service", imported="portal.works.models")
     assert source_lint.main(tmp_path, graph) == 1

@@ -8,11 +8,12 @@ import sqlalchemy as sa
 
 from portal import app as portal_app
 from portal import db
-from portal._deprecated.letters import check_installation_health
 from portal.audit import log
+from portal.audit.integrity import verify_log
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound, StepUpRequiredError, ValidationError
 from portal.jobs.models import Job, JobState
+from portal.jobs.queue import list_failing_jobs
 from portal.letters import service
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance.cancellation import cancel_issue
@@ -101,8 +102,8 @@ def test_a_cancelled_letter_is_issued_under_a_new_number_after_a_new_vote(
     ]
     later = system_actor(scenario.staff.at + timedelta(minutes=1))
     portal_app.make_worker(installation).drain(later.at)
-    health = db.read(check_installation_health, later, house=installation)
-    assert [str(line) for is_ok, line in health if not is_ok] == []
+    assert db.fetch(verify_log, installation.log_key).is_intact
+    assert db.read(list_failing_jobs, later) == ()
 
 
 @pytest.mark.variation

@@ -6,9 +6,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import app, db
-from portal._deprecated.letters import check_installation_health
 from portal.core.actor import system_actor
 from portal.jobs import queue
+from portal.jobs.queue import list_failing_jobs
 from portal.letters.issuance import service as issuance
 from portal.letters.models import Issue, IssueState
 from portal.notifications import delivery, mailer
@@ -38,12 +38,6 @@ def get_issue_state() -> IssueState:
         return session.scalars(sa.select(Issue.state)).one()
 
 
-def list_health_problems(act, installation) -> list[str]:
-    return [
-        str(line) for is_ok, line in db.read(check_installation_health, act, house=installation) if not is_ok
-    ]
-
-
 @pytest.mark.integration
 def test_failed_sealing_is_reported_and_retried_until_it_succeeds(reserved, installation, monkeypatch):
     def broken(*_args, **_more):
@@ -55,13 +49,11 @@ def test_failed_sealing_is_reported_and_retried_until_it_succeeds(reserved, inst
         for _ in range(queue.MAX_JOB_ATTEMPTS + 2):
             worker.run_once(at)
             at += timedelta(hours=2)
-        assert any(
-            "the disk is full" in line for line in list_health_problems(system_actor(at), installation)
-        )
+        assert any("the disk is full" in line for line in db.read(list_failing_jobs, system_actor(at)))
     assert get_issue_state() is IssueState.reserved
     worker.drain(at)
     assert get_issue_state() is IssueState.sealed
-    assert list_health_problems(system_actor(at), installation) == []
+    assert db.read(list_failing_jobs, system_actor(at)) == ()
 
 
 @pytest.mark.integration

@@ -4,7 +4,6 @@ from dataclasses import replace
 
 import pytest
 
-from portal._deprecated.letters import find_hidden_mentions
 from portal.core.annexes import assign_annex_letters
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.v5.exhibits import layout_exhibits
@@ -14,6 +13,7 @@ from portal.letters.record.schedule import read_schedule
 from portal.lib.pdf.pagination import TextBlock
 from portal.lib.pdf.tables import GroupHeading
 from tests.letters.record_examples import DIGEST, SALT, SIGNATORIES, make_letter_content
+from tests.support.mentions import list_disclosed
 
 FIRST, SECOND = (replace(member, consent=schema.Consent.public) for member in SIGNATORIES[:2])
 WORKS = (
@@ -83,7 +83,7 @@ def test_public_edition_has_only_the_number_of_an_addressee_only_exhibit():
     addressee, _ = editions.project_record(record, schema.EditionKind.addressee, WORKS)
     assert public["exhibits"] == [{"number": 2}]
     assert addressee["exhibits"] == record["exhibits"]
-    assert not find_hidden_mentions(record, schema.EditionKind.public)
+    assert not list_disclosed(record, schema.EditionKind.public)
     assert not lay_out(layout_exhibits, record)
     cited = lay_out(layout_exhibits, record, sections=build_sections("See Exhibit 2."))
     assert cited[-1].text == "Exhibit 2 is not reproduced."
@@ -118,7 +118,7 @@ def test_record_omits_details_that_an_exhibit_lacks():
 def test_hidden_member_name_is_detected_in_an_exhibit(field):
     name = SECOND.names["en"]
     record = build_record((FIRST, replace(SECOND, consent=schema.Consent.unnamed)), **{field: f"by {name}"})
-    assert ("exhibits", name) in find_hidden_mentions(record, schema.EditionKind.public)
+    assert ("exhibits", name) in list_disclosed(record, schema.EditionKind.public)
 
 
 @pytest.mark.parametrize("work", ["Secret Garden", "secret garden, episode 3"])

@@ -5,7 +5,6 @@ from datetime import date
 
 import pytest
 
-from portal._deprecated.letters import find_hidden_mentions
 from portal.letters.issuance.snapshot import complete_delivery
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.pdf.page_template import LayoutContext
@@ -16,6 +15,7 @@ from portal.letters.record.schedule import write_schedule
 from portal.letters.verification.verifier import verify_bytes
 from tests.letters.record_examples import SALT, SIGNATORIES, make_letter_content
 from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.mentions import list_disclosed
 
 MEMBERS = (SIGNATORIES[0], replace(SIGNATORIES[1], category=""))
 
@@ -63,7 +63,7 @@ def test_cc_recipients_are_laid_out():
 @pytest.mark.parametrize("part", ["recipients", "cc"])
 def test_hidden_names_are_found_among_recipients(part):
     full = build_record(**{part: ["Legal, Kissho Kobo"]})
-    assert find_hidden_mentions(full, schema.EditionKind.public) == ((part, "Kissho Kobo"),)
+    assert list_disclosed(full, schema.EditionKind.public) == ((part, "Kissho Kobo"),)
 
 
 def test_works_are_rejected_for_a_letter_without_a_schedule():

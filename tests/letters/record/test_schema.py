@@ -9,7 +9,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal._deprecated.letters import find_hidden_mentions
 from portal.core.digest import canonical_json, digest_bytes, digest_of
 from portal.letters.record.editions import project_record
 from portal.letters.record.schedule import COLUMNS, ScheduleRow, read_schedule, write_schedule
@@ -23,6 +22,7 @@ from portal.letters.record.schema import (
     compute_commitment,
 )
 from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
+from tests.support.mentions import list_disclosed
 
 
 def make_record(signatories=SIGNATORIES, works=WORKS, others=None, **changes):
@@ -190,7 +190,7 @@ def test_hidden_name_inside_a_longer_visible_name_is_not_redacted():
 def test_a_hidden_member_is_found_by_its_legal_name():
     hidden = replace(SIGNATORIES[0], consent=Consent.unnamed, details={"legal_name": "주식회사 한빛"})
     full = make_record((hidden,), (), subject={"en": "On 주식회사 한빛", "ja": "件名"})
-    assert find_hidden_mentions(full, EditionKind.addressee) == (("subject", "주식회사 한빛"),)
+    assert list_disclosed(full, EditionKind.addressee) == (("subject", "주식회사 한빛"),)
 
 
 def test_hidden_member_names_in_the_letter_text_are_detected():
@@ -201,12 +201,12 @@ def test_hidden_member_names_in_the_letter_text_are_detected():
         for language, text in (("en", "As Étoile Musique and Takahashi Eizo Inc. saw"), ("ja", "吉祥工房"))
     }
     full = make_record(sections=sections)
-    assert find_hidden_mentions(full, EditionKind.public) == (
+    assert list_disclosed(full, EditionKind.public) == (
         ("sections", "Étoile Musique"),
         ("sections", "吉祥工房"),
     )
-    assert find_hidden_mentions(full, EditionKind.addressee) == (("sections", "Étoile Musique"),)
-    assert find_hidden_mentions(make_record(), EditionKind.public) == ()
+    assert list_disclosed(full, EditionKind.addressee) == (("sections", "Étoile Musique"),)
+    assert list_disclosed(make_record(), EditionKind.public) == ()
 
 
 @pytest.mark.parametrize(
@@ -427,4 +427,4 @@ def test_record_without_a_coalition_has_no_coalition_key():
 def test_hidden_name_is_detected_despite_emphasis_or_footnote_markup(typed):
     parts = [{"id": "a", "heading": "A", "blocks": [{"id": "p1", "kind": "paragraph", "text": typed}]}]
     full = make_record(sections={"en": parts, "ja": parts})
-    assert ("sections", "Étoile Musique") in find_hidden_mentions(full, EditionKind.addressee)
+    assert ("sections", "Étoile Musique") in list_disclosed(full, EditionKind.addressee)

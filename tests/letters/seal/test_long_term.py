@@ -12,7 +12,7 @@ from pyhanko.pdf_utils.reader import PdfFileReader
 from pyhanko.sign.validation import DocumentSecurityStore, validate_pdf_signature
 
 from portal import db
-from portal._deprecated.letters import check_installation_health
+from portal.core.actor import system_actor
 from portal.letters import service
 from portal.letters.dto import CopyView
 from portal.letters.issuance import service as issuance
@@ -28,6 +28,7 @@ from portal.letters.seal.signer import SealKeyError, seal_pdf
 from portal.letters.seal.timestamps import TimestampAuthority
 from portal.letters.verification import service as verification
 from portal.letters.verification.pdf_reader import SealedPdf
+from portal.ops.monitoring import checks
 from tests.letters.authorities import FakeAuthorities
 from tests.letters.seal.pki import to_der
 from tests.letters.seal_examples import AT, make_example_projection, render_stub_pdf
@@ -186,8 +187,8 @@ def test_a_letter_is_issued_only_while_its_seal_is_not_revoked(scenario, ca, tmp
     ca.revoked = {ca.seal.serial_number}
     with pytest.raises(SealKeyError, match="revoked"):
         issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
-    findings = db.read(check_installation_health, scenario.staff, house=installation)
-    assert (False, signer.REVOKED) in findings
+    findings = checks.run_full_checks(installation, system_actor(scenario.staff.at))
+    assert checks.Finding(checks.Level.error, signer.REVOKED) in findings
 
     ca.revoked = set()
     issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)

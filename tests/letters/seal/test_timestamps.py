@@ -7,11 +7,10 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal._deprecated.letters import iter_available_authorities
 from portal.letters.issuance import service as issuance
 from portal.letters.models import Edition
 from portal.letters.seal.signer import seal_pdf
-from portal.letters.seal.timestamps import TimestampAuthority, TimestampError
+from portal.letters.seal.timestamps import TimestampAuthority, TimestampError, call_with_failover
 from portal.letters.verification.verifier import verify_bytes
 from portal.notifications import delivery, mailer
 from tests.letters.authorities import INVALID, SLOW, FakeAuthorities
@@ -46,10 +45,10 @@ def verify(data, projection, schedule):
     )
 
 
-def test_first_available_authority_provides_the_timestamp(authorities):
+def test_authority_provides_the_timestamp(authorities):
     projection, schedule = make_example_projection()
     projection["seal"]["timestamped"] = True
-    (authority,) = iter_available_authorities((UNREACHABLE_URL, authorities.url + "tsa"))
+    authority = TimestampAuthority(authorities.url + "tsa")
     data = seal_pdf(
         render_stub_pdf(projection, schedule), get_test_sealer(), reason="x", at=AT, authority=authority
     )
@@ -60,16 +59,25 @@ def test_first_available_authority_provides_the_timestamp(authorities):
 
 
 @pytest.mark.variation
-def test_timestamp_authorities_with_invalid_responses_are_skipped(authorities):
+def test_timestamp_authorities_with_invalid_responses_are_skipped(authorities, tmp_path):
     urls = [UNREACHABLE_URL, *(authorities.url + item for item in INVALID), authorities.url + "tsa"]
-    assert [item.url for item in iter_available_authorities(urls)] == [authorities.url + "tsa"]
+    settings = open_test_installation(tmp_path / "installation", tsa_urls=tuple(urls)).settings
+
+    def request_timestamp(authority):
+        authority.fetch_certificate_status()
+        return authority.url
+
+    assert call_with_failover(settings, request_timestamp) == authorities.url + "tsa"
 
 
 @pytest.mark.integration
 def test_slow_timestamp_authorities_time_out(authorities):
     """Without the timeout, both would eventually return a valid timestamp."""
-    urls = [authorities.url + item for item in SLOW]
-    assert list(iter_available_authorities(urls, seconds=0.3)) == []
+    for path in SLOW:
+        authority = TimestampAuthority(authorities.url + path)
+        authority.seconds = 0.3
+        with pytest.raises(TimestampError):
+            authority.fetch_certificate_status()
 
 
 @pytest.mark.parametrize("name", ["other", "forged", "unfit"])

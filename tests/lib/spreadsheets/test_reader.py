@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from portal._deprecated.spreadsheets import detect_and_decode
+from portal.lib.spreadsheets.encodings import decode_text
 from portal.lib.spreadsheets.reader import ReadOptions, open_table
 from portal.lib.spreadsheets.sandbox.protocol import ROWS_PER_BLOCK, choose_sheet
 from portal.lib.spreadsheets.sandbox.safe_zip import WorkbookRejectedError, read_zip_parts, repack_zip
@@ -66,7 +66,8 @@ def test_xlsx_and_ods_cells_round_trip(rows):
 @pytest.mark.variation
 @given(st.text(st.characters(blacklist_categories=["C"]), max_size=80))
 def test_utf8_text_is_detected_and_decoded_unchanged(text):
-    assert detect_and_decode(text.encode()) == (text, "utf-8")
+    decoded = decode_text(text.encode())
+    assert (decoded.text, decoded.encoding) == (text, "utf-8")
 
 
 @pytest.mark.variation

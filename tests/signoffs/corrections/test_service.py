@@ -7,9 +7,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal._deprecated.dashboard import get_campaign_board
 from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequiredError, ValidationError
-from portal.dashboard.progress import MemberProgress
+from portal.dashboard.progress import MemberProgress, get_campaign_status, load_board_rows
 from portal.drafting import working_copy
 from portal.members.service import member_names
 from portal.signoffs import service as signoffs
@@ -22,6 +21,7 @@ from portal.signoffs.corrections.models import Amendment
 from portal.signoffs.requests.service import revoke_request
 from portal.signoffs.rounds import reminders
 from portal.signoffs.rounds.earlier_signers import list_earlier_signers
+from portal.signoffs.tally import get_approval_timeline
 from tests.signoffs.scenario import AT, CONSENTS, DEADLINE
 from tests.support.locks import record_locks
 from tests.support.queued_mail import list_mail
@@ -134,8 +134,8 @@ def test_member_in_objection_period_is_not_reminded(corrected):
         lambda session, _act: signoffs.get_pending_approvals(session, corrected.round.id, AT), corrected.staff
     )
     assert list(waiting) == [pending_id]
-    board = db.read(get_campaign_board, corrected.staff, corrected.round.campaign_id)
-    lines = {line.member_id: line for line in board.lines}
+    board = db.read(get_campaign_status, corrected.staff, corrected.round.campaign_id)
+    lines = {line.member_id: line for line in db.read(load_board_rows, corrected.staff, board)}
     assert lines[pending_id].progress is MemberProgress.waiting
     assert [member_id for member_id in (pending_id, stale_id, silent_id) if lines[member_id].is_missing] == [
         stale_id,
@@ -178,14 +178,15 @@ def test_round_cannot_close_during_objection_period(corrected):
 def test_cached_board_count_changes_when_objection_period_ends(corrected):
     def read_board(at):
         with db.shared_read_transaction():
-            board = db.read(
-                get_campaign_board, corrected.at(corrected.staff, at), corrected.round.campaign_id
-            )
+            staff = corrected.at(corrected.staff, at)
+            board = db.read(get_campaign_status, staff, corrected.round.campaign_id)
+            lines = db.read(load_board_rows, staff, board)
+            approvals = db.fetch(get_approval_timeline, corrected.round.id, at)
         return (
             board.verdict.tally.approved,
             board.objections_until,
-            board.sums.progress[MemberProgress.approved],
-            board.approvals[-1][1],
+            sum(line.progress is MemberProgress.approved for line in lines),
+            approvals[-1][1],
         )
 
     during, after = (1, WINDOW_END, 0, 0), (1, None, 1, 1)

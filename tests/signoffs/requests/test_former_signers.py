@@ -5,7 +5,6 @@ from dataclasses import replace
 import pytest
 
 from portal import db
-from portal._deprecated.inferred_signers import get_current_signers
 from portal.campaigns.service import answer_invitation
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound
@@ -17,6 +16,7 @@ from portal.members import service as members
 from portal.members.invitations import signers
 from portal.members.invitations.handover import hand_over
 from portal.members.people.service import remove_person
+from portal.members.people.signers import get_company_signers, is_company_signer
 from portal.members.seats.authority import withdraw_authority
 from portal.signoffs.answers.reservations import lift_reservation
 from portal.signoffs.corrections.objections import object_to_amendments
@@ -158,7 +158,8 @@ def test_removed_user_loses_links_and_emails(app, draft, depart):
     recipients = db.fetch(list_round_recipients, vote.round.id, [seat.member_id])[seat.member_id]
     assert EMAIL not in {recipient.email for recipient in recipients}
     assert app.test_client().get(path).mimetype != "application/pdf"
-    assert set(db.fetch(get_current_signers, None)) == {vote.member_ids[1]}
+    signers = db.fetch(get_company_signers, None)
+    assert [key for key, signer in signers.items() if signer.email == EMAIL] == [vote.member_ids[1]]
     status = client_for(app, vote.staff.person_id).get(f"/rounds/{vote.round.id}")
     assert f"/signers/{seat.member_id}" in status.text
 
@@ -167,9 +168,10 @@ def test_removed_user_loses_links_and_emails(app, draft, depart):
 def test_removal_at_standard_assurance_ends_only_the_users_own_request(app, draft, is_signer):
     vote = open_vote(draft)
     seat = find_seat(vote, vote.signatories[vote.member_ids[0]].person_id)
-    send_request(vote, seat.email if is_signer else EMAIL)
+    email = seat.email if is_signer else EMAIL
+    send_request(vote, email)
     remove(vote, seat)
-    assert bool(db.fetch(get_current_signers, None)) != is_signer
+    assert db.fetch(is_company_signer, seat.member_id, email) != is_signer
 
 
 @pytest.mark.variation

@@ -4,12 +4,12 @@ from pathlib import Path
 
 import pytest
 
-from portal._deprecated.works import field_for_header
 from portal.works.fields import identifier_cells
 from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import IdentifierScheme, parse_identifier
 from portal.works.fields.work import WorkRow
+from portal.works.formats.spreadsheet import read_works_file
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, small_app
 from tests.works.sample_lists import make_works_scenario
@@ -73,7 +73,8 @@ def test_cell_error_names_the_invalid_identifier():
     ],
 )
 def test_identifier_column_headings_map_to_fields(name, column):
-    assert field_for_header(name) is column
+    data = f'"{name}",Romanised title\n-,Kiri\n'.encode()
+    assert read_works_file(data).mapping.columns[0] is column
 
 
 def test_every_identifier_scheme_has_a_column():

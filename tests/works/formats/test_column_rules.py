@@ -4,7 +4,6 @@ from fractions import Fraction
 
 import pytest
 
-from portal._deprecated.works import find_mapping, guess_columns, guess_headerless_mapping
 from portal.works.fields.columns import ColumnMapping, WorkField
 from portal.works.fields.validation import parse_work_row
 from portal.works.fields.work import WorkRow
@@ -211,14 +210,12 @@ def test_import_option_answers_round_trip_through_json():
     assert import_options_from_json(options.as_json(), {}) == options
 
 
-def test_mapping_helpers_detect_header_and_guess_columns():
-    assert find_mapping([["Our list"], ["題名", "Year"], ["Fog", "2001"]]) == ColumnMapping(
+def test_header_is_detected_and_columns_without_one_are_guessed():
+    assert read("Our list,\n題名,Year\nFog,2001\n").mapping == ColumnMapping(
         1, ("題名", "Year"), (WorkField.title_main, WorkField.published)
     )
-    columns = [["Fog", "Haze"], ["https://c.example/1", "https://c.example/2"]]
-    assert guess_headerless_mapping(columns).columns == (WorkField.title_main, WorkField.url)
-    mapping = ColumnMapping(-1, ("", ""), (WorkField.title_en, None))
-    assert guess_columns(mapping, columns, frozenset({1})) == mapping
+    result = read("Fog,https://c.example/1\nHaze,https://c.example/2\n")
+    assert result.mapping.columns == (WorkField.title_main, WorkField.url)
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal._deprecated.works import field_for_header
 from portal.lib.pdf.text.font_fallback import find_unprintable_char
 from portal.lib.spreadsheets.formulas import escape_formula
 from portal.lib.tables.values.text import is_ditto, is_placeholder
@@ -97,7 +96,8 @@ def test_header_is_found_below_title_and_note_rows():
     ],
 )  # fmt: skip
 def test_column_headings_map_to_work_fields(name, column):
-    assert field_for_header(name) is column
+    data = f'"{name}",Romanised title\n-,Kiri\n'.encode()
+    assert read_works_file(data).mapping.columns[0] is column
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])

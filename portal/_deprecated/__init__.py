@@ -1,1 +1,0 @@
-"""Released definitions that the portal no longer uses. `portal._compat` resolves their old paths."""
