@@ -262,7 +262,3 @@ def list_strings(value: Any) -> list[str]:
         items = value.values() if isinstance(value, Mapping) else value
         return [text for item in items for text in list_strings(item)]
     return [value] if value and isinstance(value, str) else []
-
-
-def configure_withheld_search(search: object) -> None:
-    """Do nothing. Programs written for release 0.4 call this, but the search needs no setup now."""

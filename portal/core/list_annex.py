@@ -11,10 +11,9 @@ from typing import Any, Final
 
 MARK: Final = "†"
 """Follows a work's number in the schedule if the work appears in the list."""
-METHOD: Final = "identifier-or-confirmed"
-"""Names the method of layout 6 in frames and records."""
 CURRENT_METHOD: Final = "unambiguous-or-confirmed"
-"""Names the method from layout 7, which also compares URLs and years, and questions doubtful numbers."""
+"""Names the method from layout 7 in frames and records. Unlike layout 6's ``identifier-or-confirmed``, it
+also compares URLs and years, and questions doubtful numbers."""
 
 _WORDING: Final[Mapping[str, Mapping[str, str]]] = {
     "many": {

@@ -476,13 +476,6 @@ def _build_public_page(session: Session, row: Issue, projection: Mapping[str, An
     )
 
 
-def list_registered_digests(session: Session) -> tuple[str, ...]:
-    """Return the digests of all registered PDFs, schedules and archival copies."""
-    rows = session.execute(sa.select(Edition.file_digest, Edition.schedule_digest))
-    copies = session.scalars(sa.select(ArchivalCopy.file_digest))
-    return (*(digest for row in rows for digest in row), *copies)
-
-
 def _build_public_letter(row: Issue, projection: Mapping[str, Any]) -> PublicLetter:
     return PublicLetter(
         reference=row.reference,

@@ -84,11 +84,6 @@ def split_mailbox(data: bytes) -> Iterator[bytes]:
         yield data[start.end() : min(end, start.end() + MAX_MESSAGE_BYTES)]
 
 
-def parse_bounces(message: bytes) -> tuple[Bounce, ...]:
-    """Return the failures that a message reports; none if it is not a bounce or cannot be parsed."""
-    return parse_report(message) or ()
-
-
 def parse_report(message: bytes) -> tuple[Bounce, ...] | None:
     """Return the failures that a message reports, or None for a mail server's report that is not understood.
 

@@ -442,11 +442,6 @@ class SendingProgress:
     queued: int
 
 
-def get_sending_progress(session: Session, *, keys: sa.Select[str]) -> SendingProgress:
-    """Count the messages whose keys the query *keys* selects. The caller must check permissions."""
-    return SendingProgress(*session.execute(select_sending_progress(keys)).one())
-
-
 def select_sending_progress(keys: sa.Select[str]) -> sa.Executable:
     """Select the fields of `SendingProgress` for the messages whose keys the query *keys* selects."""
     queued = sa.func.count().filter(Message.state == MessageState.queued)

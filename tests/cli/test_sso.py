@@ -147,7 +147,7 @@ def test_oidc_commands_fail_for_an_unknown_provider(run_oidc, command, id_) -> N
 
 
 def test_oidc_test_command_passes_a_valid_provider_and_reports_faulty_ones(run_oidc, server) -> None:
-    discovery.clear_discovery_cache()
+    discovery._cache.clear()
     server.faults = ProviderFaults()
     id_ = add_provider(run_oidc, issuer=server.issuer)
     status, output = run_oidc("test", id_)
@@ -162,7 +162,7 @@ def test_oidc_test_command_passes_a_valid_provider_and_reports_faulty_ones(run_o
     status, output = run_oidc("test", id_)
     assert (status, len(output.splitlines())) == (1, 2)
     assert "https://evil.example" in output
-    discovery.clear_discovery_cache()  # In real use, each command is a new process with an empty cache.
+    discovery._cache.clear()  # In real use, each command is a new process with an empty cache.
     server.faults = ProviderFaults(jwks=lambda _keys: {"keys": []})
     assert run_oidc("test", id_)[0] == 1
     unreachable = add_provider(run_oidc, issuer="https://127.0.0.1:1/nobody")

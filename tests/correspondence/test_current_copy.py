@@ -18,7 +18,6 @@ from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance.download_links import build_download_context
 from portal.letters.record.schema import COPY_MARKER
-from portal.letters.verification.verifier import verify_bytes
 from portal.members.models import Association
 from portal.notifications.content.rendering import render_message
 from portal.notifications.mailer import get_mailer
@@ -32,6 +31,7 @@ from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.requests.helpers import client_with, start_code_session
 from tests.signoffs.scenario import CONSENTS, start_of_minute
 from tests.support.queued_mail import list_mail
+from tests.support.verification import verify_bytes
 
 
 def publish(issued, issue=None):

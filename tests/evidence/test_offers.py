@@ -24,7 +24,7 @@ from portal.letters.preflight.publication import apply_publication_choice
 from portal.letters.preflight.service import check_draft, check_round, run_preflight
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
-from portal.letters.register.public_text import find_withheld
+from portal.letters.register.public_text import list_mentioned_ids
 from portal.letters.supplements import start_supplement
 from portal.members.service import add_seat, list_person_seats
 from portal.ops.backup.file_refs import list_required_digests
@@ -204,9 +204,8 @@ def case_without_lists(app):
     return case
 
 
-def is_withheld(case, title, reader=None):
-    reader_id = None if reader is None else case.scenario.member_ids[reader]
-    return db.fetch(find_withheld, case.scenario.campaign_id, f"We removed “{title}”.", reader_id) == title
+def list_owners(case, title):
+    return db.fetch(list_mentioned_ids, case.scenario.campaign_id, f"We removed “{title}”.")
 
 
 @pytest.mark.integration
@@ -218,13 +217,13 @@ def test_title_known_only_from_evidence_is_withheld_from_shared_text_unless_it_i
     accept(case, offer(case, work="Moon Princes", data=b"misspelled"), work="Moon Princess")
     case.vote()
     case.issue()
-    assert [is_withheld(case, OFFERED, reader) for reader in (0, 1)] == [True, False]
+    assert list_owners(case, OFFERED) == {case.scenario.member_ids[1]}
     titles = ("Harbour Lights", "Winter Garden", "Moon Princess", "Late Bloom")
-    assert [is_withheld(case, title) for title in titles] == [False, True, True, False]
+    assert [bool(list_owners(case, title)) for title in titles] == [False, True, True, False]
     pending = offer(case, work="Late Bloom", data=b"late")
-    assert is_withheld(case, "Late Bloom")
+    assert list_owners(case, "Late Bloom")
     db.run(offers.decline_offer, case.staff, offer_id=pending)
-    assert not is_withheld(case, "Late Bloom")
+    assert not list_owners(case, "Late Bloom")
 
 
 @pytest.mark.usefixtures("layout_9")

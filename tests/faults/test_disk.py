@@ -12,7 +12,6 @@ import sqlalchemy as sa
 from portal import db
 from portal.audit import integrity
 from portal.core.actor import system_actor
-from portal.letters import service as letters
 from tests.faults import disks
 from tests.faults.disks import (
     EIO,
@@ -25,6 +24,7 @@ from tests.faults.disks import (
 )
 from tests.ops.backup.conftest import carry_and_issue
 from tests.signoffs.conftest import make_scenario
+from tests.support.editions import list_edition_digests
 from tests.support.tiers import SOAK
 
 __all__ = ["make_scenario"]
@@ -52,9 +52,7 @@ def open_staff_browser(installation: FaultyInstallation) -> Browser:
 
 def read_issued_pdf(installation: FaultyInstallation) -> bytes:
     files = installation.app.extensions["rensho-house"].files
-    digests = db.read(
-        lambda session, _act: letters.list_registered_digests(session), system_actor(datetime.now(UTC))
-    )
+    digests = list_edition_digests()
     return next(data for data in map(files.get, digests) if data.startswith(b"%PDF"))
 
 

@@ -160,7 +160,7 @@ class SignIn(ExternalService):
             patch.setattr(discovery, "REQUEST_TIMEOUT", self.limit / 2)
             with pytest.raises(OidcError, match="could not be reached, or its URL is not allowed"):
                 self.world.back(self.callback)
-            discovery.clear_discovery_cache()
+            discovery._cache.clear()
             with pytest.raises(OidcError, match="could not be reached, or its URL is not allowed"):
                 self.world.begin()
         assert count_sign_in_rows() == self.world.before

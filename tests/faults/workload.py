@@ -26,11 +26,12 @@ from portal.audit.signed_note import verify_checkpoint
 from portal.core.actor import system_actor
 from portal.core.errors import DatabaseBusyError
 from portal.core.ids import new_id
-from portal.letters import service as letters
 from portal.letters.installation import Installation
 from portal.notifications.outbox import WITHDRAWN
+from portal.ops.backup.file_refs import list_required_digests
 from tests.faults.clients import Browser, Signatory, Unacknowledged, cookie_for, issue
 from tests.faults.coalition import Coalition
+from tests.support.editions import list_edition_digests
 from tests.support.sessions import next_code
 
 T = TypeVar("T")
@@ -295,9 +296,7 @@ def finish_pending_jobs(app: Flask) -> None:
 
 
 def _load_pdfs(app: Flask) -> list[bytes]:
-    digests = db.read(
-        lambda session, _act: letters.list_registered_digests(session), system_actor(datetime.now(UTC))
-    )
+    digests = list_edition_digests()
     return [data for data in map(app.extensions["rensho-house"].files.get, digests) if data[:4] == b"%PDF"]
 
 
@@ -403,7 +402,7 @@ def audit_work(
     if numbers != list(range(1, len(issues) + 1)):
         broken.append(f"letters have the numbers {numbers}")
     act = system_actor(datetime.now(UTC))
-    expected = db.read(lambda session, _act: list(letters.list_registered_digests(session)), act)
+    expected = sorted(db.fetch(list_required_digests))
     lost += [f"file {digest}" for digest in expected if not installation.files.is_intact(digest)]
     broken += db.read(partial(_find_log_problems, installation=installation, work=work), act)
     return WorkloadAudit(

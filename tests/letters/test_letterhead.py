@@ -14,7 +14,7 @@ from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind, build_full_record
 from portal.letters.seal.signer import seal_pdf
-from portal.letters.verification.verifier import StepName, verify_bytes
+from portal.letters.verification.verifier import StepName
 from portal.lib.pdf.image_resize import resize_to_jpeg, resize_to_png
 from portal.lib.pdf.images import describe_image, read_image
 from portal.members import service as members
@@ -25,6 +25,7 @@ from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_
 from tests.letters.seal_examples import AT, LOG, get_test_sealer, make_log_entry, make_log_proof
 from tests.signoffs.scenario import build_scenario
 from tests.support.scenarios.images import make_image
+from tests.support.verification import verify_bytes
 from tests.works.sample_lists import make_works_scenario
 
 LOGO = resize_to_png(make_image(colour="navy"), (100, 100))

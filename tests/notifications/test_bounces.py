@@ -115,7 +115,7 @@ def test_internationalized_bounce_report_is_parsed(encoding, encode, newline):
     for kind, text in (("global-delivery-status", status), ("global-headers", headers)):
         data += f"--b\nContent-Type: message/{kind}\nContent-Transfer-Encoding: {encoding}\n\n".encode()
         data += encode(text.encode()) + b"\n"
-    (bounce,) = dsn.parse_bounces((data + b"--b--\n").replace(b"\n", newline))
+    (bounce,) = dsn.parse_report((data + b"--b--\n").replace(b"\n", newline))
     assert (bounce.name, bounce.recipients, bounce.reason) == (
         "a" * 32,
         ("彩@水城.example",),
@@ -176,10 +176,10 @@ def test_malformed_bounce_does_not_mark_unrelated_message(database, inbox, data)
 @pytest.mark.hostile("bounce")
 def test_bounce_processing_enforces_size_limits_and_system_actor(database, inbox):
     nested = b"".join(b"Content-Type: multipart/report; boundary=%d\n\n--%d\n" % (n, n) for n in range(3_000))
-    assert dsn.parse_bounces(nested) == ()
+    assert not dsn.parse_report(nested)
     blocks = b"".join(b"Final-Recipient: rfc822; u%d@a.example\nAction: failed\n\n" % n for n in range(300))
     many = make_report().replace(b"Original-Recipient", blocks + b"Original-Recipient", 1)
-    assert sum(len(bounce.recipients) for bounce in dsn.parse_bounces(many)) == dsn.MAX_RECIPIENTS
+    assert sum(len(bounce.recipients) for bounce in dsn.parse_report(many)) == dsn.MAX_RECIPIENTS
     mailbox = b"From a\n\n" * 20_000
     assert sum(1 for _ in dsn.split_mailbox(mailbox)) <= dsn.MAX_MESSAGES
     with pytest.raises(PortalError):

@@ -17,7 +17,6 @@ from portal import db
 from portal.core.digest import canonical_json
 from portal.core.errors import Conflict, ValidationError
 from portal.letters.pdf.letter import render_letter_pdf
-from portal.letters.verification.verifier import verify_bytes
 from portal.notifications import mailer
 from portal.rehearsal.inputs import EXAMPLE
 from tests.cli.runner import run_command
@@ -32,6 +31,7 @@ from tests.rehearsal.files import (
     verify_offline,
     write_inputs,
 )
+from tests.support.verification import verify_bytes
 
 pytestmark = [pytest.mark.usefixtures("verify_in_process"), pytest.mark.integration]
 

@@ -40,13 +40,13 @@ from portal.drafting.readiness import signatory_checks
 from portal.identity.people import passwords
 from portal.letters.seal import signer
 from portal.letters.seal.signer import Sealer
-from portal.letters.verification.verifier import verify_bytes
 from portal.lib import mentions
 from portal.lib.pdf.text import font_files
 from portal.web import assets
 from portal.web.layout import TRANSLATIONS
 from tests.support.fast_server import CHEAP_HASHER, MIGRATED_DATABASE
 from tests.support.tiers import SOAK
+from tests.support.verification import verify_bytes
 
 
 class _SharedBytecodeCache(FileSystemBytecodeCache):

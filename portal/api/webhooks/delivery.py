@@ -261,20 +261,14 @@ def _record_attempt(
 # --- HTTP ---
 
 
-def post_webhook(
-    url: str, headers: Mapping[str, str], body: bytes, *, loopback: bool = False
-) -> tuple[int | None, str]:
-    """POST *body* through `portal.lib.http_client`.
-
-    Return the status and an empty string, or None and the reason why there was no response.
-    """
-    return _send_webhook(url, headers, body, policy=EgressPolicy(loopback=loopback))[:2]
-
-
 def _send_webhook(
     url: str, headers: Mapping[str, str], body: bytes, *, policy: EgressPolicy
 ) -> tuple[int | None, str, timedelta]:
-    """Like `post_webhook`, but also return how long to pause deliveries to the receiver."""
+    """POST *body* through `portal.lib.http_client`.
+
+    Return the status and an empty string, or None and the reason why there was no response. The third value
+    is how long to pause deliveries to the receiver.
+    """
     pause = timedelta(0)
     try:
         response = http_client.send_request(

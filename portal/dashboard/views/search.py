@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
-
 from flask import make_response, render_template, request
 from flask.typing import ResponseReturnValue
 
@@ -13,10 +11,8 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.normalization import SearchTerms
 from portal.core.permissions import Permission
 from portal.dashboard import search as dashboard_search
-from portal.dashboard.signers import list_signers
 from portal.dashboard.views.base import bp
 from portal.members import service as members
-from portal.signoffs.requests.privacy import RequestedPerson
 from portal.web.access import route
 from portal.web.components import tables
 from portal.web.context import current_actor
@@ -84,12 +80,6 @@ def suggest() -> ResponseReturnValue:
     )
     response.headers["Vary"] = "HX-Request, Cookie"
     return response
-
-
-@bp.app_template_global()
-def list_member_signers(member_ids: Collection[str]) -> tuple[RequestedPerson, ...]:
-    """Expose `list_signers` to templates. Unused; kept for compatibility."""
-    return db.read(list_signers, current_actor(), member_ids=member_ids)
 
 
 def _get_template_context() -> dict[str, object]:

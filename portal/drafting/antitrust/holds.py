@@ -127,14 +127,6 @@ def hold_letter_texts(
     )
 
 
-def is_text_cleared(session: Session, kind: str, thing_id: str, text: str) -> bool:
-    """Return True if *text* is not flagged, or counsel has cleared it for this object."""
-    if not screen_text(text, ""):
-        return True
-    row = _find_hold(session, kind, thing_id, text)
-    return row is not None and row.decision is WordingDecision.cleared
-
-
 def load_holds_by_text(session: Session, kind: str, thing_id: str) -> dict[str, HoldView]:
     """Return the holds on one letter, comment or proposal, keyed by text."""
     rows = session.scalars(

@@ -10,7 +10,6 @@ from datetime import datetime
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal import db
 from portal.audit import log
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
@@ -337,27 +336,6 @@ def list_threads(session: Session, act: Actor, *, revision_id: str) -> tuple[Thr
     )
 
 
-def count_answered_threads_in(session: Session, act: Actor, letter: service.LetterView) -> int:
-    """Count the open threads of the actor's member whose last comment is a staff reply.
-
-    *letter* must have been loaded for this actor.
-    """
-    require_permission(act, Permission.comment_read)
-    if not _select_open_comment(session, letter.id, act.member_id):
-        return 0
-    settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
-    last_comments: dict[str, Comment] = {}
-    for row in list_visible_contributions(session, act, Comment, letter, settings)[0]:
-        last_comments[_get_root_comment(session, row).id] = row
-    roots = {key: session.get_one(Comment, key) for key in last_comments}
-    return sum(
-        last_comments[key].member_id is None
-        and root.member_id == act.member_id
-        and root.state is ThreadState.open
-        for key, root in roots.items()
-    )
-
-
 def count_awaiting_staff(session: Session, letter_id: str) -> int:
     """Count open proposals, and members' open threads that do not end in a staff reply. No access check."""
     if not (open_count := session.scalar(select_open_count(letter_id))):
@@ -376,12 +354,6 @@ def count_awaiting_staff(session: Session, letter_id: str) -> int:
         for root, last in last_comments.items()
         if root.member_id and root.state is ThreadState.open and not root.withdrawn_at
     )
-
-
-@db.prepared_query
-def _select_open_comment(letter_id: str, member_id: str | None) -> sa.Executable:
-    conditions = Comment.letter_id == letter_id, Comment.member_id.is_not_distinct_from(member_id)
-    return sa.select(Comment.id).where(*conditions, Comment.state == ThreadState.open).limit(1)
 
 
 def _to_thread_view(

@@ -25,7 +25,6 @@ _MARK: Final = re.compile(
     rf"|\*(?P<emphasis>(?!\s)(?:{_PLAIN}|[\[\]])++(?<!\s))\*"
 )
 _ESCAPED: Final = re.compile(r"\\([\\*^\[\]])")
-_SPECIAL: Final = re.compile(r"[\\*]|\^(?=\[)|(?<=\^)\[")
 
 
 class SpanKind(StrEnum):
@@ -68,27 +67,6 @@ def parse_spans(source: str) -> tuple[Span, ...]:
 def strip_markup(source: str) -> str:
     """Return a paragraph without markup or footnotes, for titles, email and search."""
     return "".join(span.text for span in parse_spans(source) if span.kind is not SpanKind.note)
-
-
-def escape_markup(words: str) -> str:
-    """Escape external text so that it is parsed as a single plain span."""
-    return _SPECIAL.sub(r"\\\g<0>", words)
-
-
-def spans_to_source(pieces: tuple[Span, ...]) -> str:
-    """Serialize spans to source; the inverse of `parse_spans`."""
-    return "".join(
-        escape_markup(span.text)
-        if span.kind is SpanKind.words
-        else f"^[{_escape_span_content(span.text)}]"
-        if span.kind is SpanKind.note
-        else f"*{_escape_span_content(span.text)}*"
-        for span in pieces
-    )
-
-
-def _escape_span_content(text: str) -> str:
-    return re.sub(r"[\\*^\[\]]", r"\\\g<0>", text)
 
 
 _UNSUPPORTED_MARKUP: Final[tuple[tuple[re.Pattern[str], LazyMessage], ...]] = (

@@ -302,11 +302,6 @@ def _get_line_separator(previous: str, line: str) -> str:
     return "" if _WIDE.match(line) or _WIDE.fullmatch(previous[-1]) else " "
 
 
-def split_passages(source: str) -> list[str]:
-    """Return the subject, headings, blocks and table rows of *source*, unparsed and each on one line."""
-    return [chunk.text for chunk in _split_chunks(source)]
-
-
 def parse_document(languages: Sequence[str], prevails: str, sources: dict[str, str]) -> Document:
     """Parse *sources*, keyed by language, into a document.
 

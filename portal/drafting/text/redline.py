@@ -1,7 +1,7 @@
 """Compare two versions of a letter passage by passage, detecting moved passages.
 
-Within each section, the lines with `RedlineRow.is_new` reproduce the new text in order, and those with
-`RedlineRow.is_old` the old text; a test checks this for arbitrary texts. Changes within a line come from
+Within each section, the lines with `RedlineRow.is_new` reproduce the new text in order, and those that are
+neither added nor moved the old text; a test checks this for arbitrary texts. Changes within a line come from
 `portal.drafting.text.diff`.
 """
 
@@ -115,11 +115,6 @@ class RedlineRow:
     def is_new(self) -> bool:
         """Whether the new text has this line at this position."""
         return self.change not in {DiffKind.removed, DiffKind.left}
-
-    @property
-    def is_old(self) -> bool:
-        """Whether the old text had this line at this position."""
-        return self.change not in {DiffKind.added, DiffKind.moved}
 
     @property
     def note(self) -> LazyMessage | None:

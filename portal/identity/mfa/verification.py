@@ -36,11 +36,6 @@ class SubmittedCredentials:
     code: str = ""
     passkey: str = ""
 
-    @property
-    def is_present(self) -> bool:
-        """Whether any credential was submitted."""
-        return bool(self.password or self.code or self.passkey)
-
 
 @dataclass(frozen=True)
 class AuthPurpose:

@@ -252,12 +252,6 @@ _cache: dict[str, tuple[float, dict[str, Any]]] = {}
 _lock = Lock()
 
 
-def clear_discovery_cache() -> None:
-    """Clear the cache of metadata and keys, after a provider is changed or to test one."""
-    with _lock:
-        _cache.clear()
-
-
 def _fetch_cached(url: str, reach: EgressPolicy, max_age: float) -> dict[str, Any]:
     """Return the JSON object at *url*, cached for up to *max_age* seconds. Failures are not cached."""
     with _lock:

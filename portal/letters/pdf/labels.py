@@ -473,11 +473,6 @@ def format_western_date(day: date, language: str) -> str:
     return f"{day.day} {_MONTHS[day.month - 1]} {day.year}"
 
 
-def format_short_date(day: date, language: str) -> str:
-    """Format a date without the year, for a chart axis: "21 Nov", "11月21日"."""
-    return f"{day.month}月{day.day}日" if language == "ja" else f"{day.day} {_MONTHS[day.month - 1][:3]}"
-
-
 def format_reiwa_date(day: date) -> str:
     """Format a date in the Reiwa (令和) era, whose first year is 元年. Return "" before 1 May 2019."""
     if day < _REIWA:

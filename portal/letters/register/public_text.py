@@ -1,4 +1,4 @@
-"""Release 0.4's search of shared text, frozen for its programs and for the texts that it hid.
+"""Release 0.4's search of shared text, frozen for the texts that it hid.
 
 New code uses `portal.campaigns.sharing`. The caller checks access.
 Every company of a case, and every title in a works list or a member's evidence, is withheld unless the
@@ -9,9 +9,8 @@ Companies that declined or never answered count too, so a hidden text does not t
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from functools import lru_cache
-from typing import Any
 
 from sqlalchemy.orm import Session
 
@@ -35,36 +34,6 @@ from portal.works.submissions.service import map_submitters
 
 _Index = tuple[Matcher, Mapping[str, set[str]]]
 """A matcher, and the IDs of the companies that each folded term belongs to."""
-
-
-def find_withheld(
-    session: Session, campaign_id: str, value: Any, reader_id: str | None = None, *, is_new: bool = False
-) -> str | None:
-    """Return a name or title in the text or JSON *value* that the member *reader_id* may not see, or None.
-
-    Show the result only to staff. In a text that *is_new*, only a certain mention counts. A stored one is
-    searched once the case has a sealed letter; until then it belongs to the draft, which all signers share.
-    """
-    return next(iter_withheld(session, campaign_id, value, reader_id, is_new=is_new), None)
-
-
-def iter_withheld(
-    session: Session, campaign_id: str, value: Any, reader_id: str | None = None, *, is_new: bool = False
-) -> Iterator[str]:
-    """Yield every term that `find_withheld` could return, once for each mention."""
-    sealed_ids = case_names.list_sealed_ids(session, campaign_id) if value else ()
-    if not value or not (is_new or sealed_ids):
-        return
-    matcher, owners = _load_index(session, campaign_id, sealed_ids)
-    work = value.get("work") if isinstance(value, Mapping) else None
-    for mention in (*matcher.find(value), *matcher.find(work, is_title=True)):
-        owner_ids = owners[fold(mention.term)]
-        # Staff may write to a company about a joint work, but a reply that cites it shows who else signed.
-        is_allowed = (
-            (reader_id in owner_ids or not mention.is_certain) if is_new else owner_ids == {reader_id}
-        )
-        if not is_allowed:
-            yield mention.term
 
 
 def list_mentioned_ids(session: Session, campaign_id: str, text: str, *, is_title: bool = False) -> set[str]:

@@ -32,7 +32,7 @@ from typing import Any, Final, Protocol
 from portal.core.digest import digest_bytes
 from portal.core.i18n.messages import msg
 from portal.core.paths import PACKAGE_DIR
-from portal.letters.verification.limits import VERIFY_CPU_SECONDS, VERIFY_MEGABYTES, is_environment_error
+from portal.letters.verification.limits import VERIFY_CPU_SECONDS, VERIFY_MEGABYTES
 from portal.letters.verification.steps import (
     MAX_BYTES,
     RECORD_FACTS,
@@ -66,7 +66,6 @@ __all__ = [
     "get_step_title",
     "handle_sandbox_request",
     "start_sandbox",
-    "verify_bytes",
     "verify_in_subprocess",
 ]
 
@@ -107,32 +106,6 @@ def check_register(digest: str, register: RegisterLookup) -> Verdict | None:
     return Verdict(_get_registered_status(entry), (_build_register_step(entry),), facts)
 
 
-def verify_bytes(
-    data: bytes,
-    *,
-    certificate_pem: str | None,
-    log_vkey: str | None,
-    proof_text: str | None,
-    register: RegisterLookup | None = None,
-    render: LetterRenderer | None = None,
-) -> Verdict:
-    """Run all steps in this process. For untrusted files, use `verify_in_subprocess`.
-
-    *certificate_pem* is ``seal.pem``, *log_vkey* is the log's verifier key and *proof_text* is the letter's
-    ``.tlog-proof``. If one is missing, the steps that need it are *not possible*. *render* defaults to
-    `portal.letters.pdf.letter.render_letter_pdf`; tests override it. An invalid file, certificate, key or
-    proof never raises an exception; it is reported in the steps.
-    """
-    digest = digest_bytes(data)
-    try:
-        steps, facts, is_ours = run_file_steps(data, digest, certificate_pem, log_vkey, proof_text, render)
-    except Exception as error:
-        if not is_environment_error(error):
-            raise
-        return _build_unfinished_verdict(digest, len(data))
-    return _build_verdict(digest, register, steps, {**facts, "size": len(data)}, is_ours=is_ours)
-
-
 def verify_in_subprocess(
     path: Path,
     *,
@@ -147,6 +120,10 @@ def verify_in_subprocess(
     sandbox: subprocess.Popen[bytes] | None = None,
 ) -> Verdict:
     """Run all steps, parsing the untrusted file at *path* in a sandboxed subprocess.
+
+    *certificate_pem* is ``seal.pem``, *log_vkey* is the log's verifier key and *proof_text* is the letter's
+    ``.tlog-proof``. If one is missing, the steps that need it are *not possible*. An invalid file,
+    certificate, key or proof never raises an exception; it is reported in the steps.
 
     *seconds* limits CPU time, so a busy machine only delays the result. *wait_seconds* limits wall time, for
     callers that cannot wait. *megabytes* limits the subprocess's address space on Linux; elsewhere only time

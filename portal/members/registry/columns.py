@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
@@ -207,8 +206,3 @@ _FIELDS: Final = (
 MEMBERS_SCHEMA: Final = TableSchema(
     "members", _FIELDS, (("name_en", "name_ja"),), MAX_ROWS, MAX_BYTES, matcher=MembersMatcher
 )
-
-COLUMNS: Final[Mapping[str, tuple[str, ...]]] = {
-    field.key: (*field.synonyms, *field.weak_synonyms) for field in _FIELDS
-}
-"""Accepted headings for each field."""

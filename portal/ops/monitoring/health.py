@@ -153,12 +153,6 @@ def run_health_checks(house: Installation, at: datetime) -> Iterator[HealthCheck
         yield check.find(house, at)
 
 
-def can_serve_pages(installation: Installation) -> bool:
-    """Return True if the database responds and has this version's schema, which every page needs."""
-    check = next(check for check in HEALTH_CHECKS if check.name == "migrations")
-    return check.find(installation, datetime.now(UTC)).good
-
-
 class _CheckRun:
     """One run of all checks. It has its own thread, because an unreachable database may block forever."""
 

@@ -95,9 +95,6 @@ class _Word:
     known: bool = True
 
 
-Place = tuple[str, str, str]
-
-
 def find_flagged_changes(
     old: Document, new: Document, names: Collection[str] = ()
 ) -> tuple[FlaggedChange, ...]:

@@ -159,11 +159,6 @@ class Verdict:
         return self.reached and not self.provisional
 
     @property
-    def stored_result(self) -> str:
-        """The result as stored in a letter's record."""
-        return "reached" if self.reached else "not reached"
-
-    @property
     def missing(self) -> tuple[LazyMessage, ...]:
         """A message for each condition that is not met."""
         return tuple(condition.missing for condition in self.conditions if condition.missing is not None)

@@ -14,13 +14,13 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
-from portal.signoffs.dto import RoundView, SignoffView
+from portal.signoffs.dto import SignoffView
 from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.rounds.signed_names import apply_signed_names
 from portal.signoffs.views.base import bp
 from portal.signoffs.voiding import service
-from portal.signoffs.voiding.service import ApprovalReview, find_replaced_answer, review_approvals
+from portal.signoffs.voiding.service import find_replaced_answer
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import StepUpForm
@@ -33,12 +33,6 @@ class VoidApprovalForm(StepUpForm):
     permission = Permission.approval_void
 
     reason = TextAreaField(_l("Reason"), [InputRequired(_l("Enter a reason.")), Length(max=MAX_REASON)])
-
-
-@bp.app_template_global()
-def get_approval_review(round_: RoundView) -> ApprovalReview:
-    """Return what staff and officers should know about a round's approvals."""
-    return db.read(review_approvals, current_actor(), view=round_)
 
 
 @bp.app_template_global()

@@ -17,7 +17,6 @@ SORT: Final = "sort"
 ORDER: Final = "order"
 PAGE: Final = "page"
 SELECT: Final = "select"
-MAX_PAGE_NUMBER: Final = 99_999_999
 MAX_SEARCH_LENGTH: Final = 200
 """The maximum length of a search text, in characters."""
 

@@ -29,10 +29,6 @@ from portal.works.fields.work import (
     WorkRight,
 )
 
-FIRST_YEAR: Final = dates.FIRST_YEAR
-LAST_YEAR: Final = dates.LAST_YEAR
-
-
 # --- URLs ---
 
 _URL: Final = re.compile(r"https?://[^\s/?#\"'<>]+[^\s\"'<>]*")

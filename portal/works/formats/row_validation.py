@@ -6,7 +6,6 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.tables.reader import TOO_MANY_CELLS, MappedTable
 from portal.lib.tables.report import CellIssue
@@ -33,10 +32,6 @@ class RowProblem:
     column: str
     sentence: LazyMessage
     holds: WorkField | None = None
-
-    def as_problem(self) -> FieldError:
-        """Convert to a `FieldError`. Its location is in English, for use outside web pages."""
-        return FieldError(f"line {self.line}, column {self.column}", self.sentence)
 
 
 @dataclass(frozen=True)

@@ -28,6 +28,7 @@ from portal.core.errors import Conflict, Forbidden, StepUpRequiredError
 from portal.core.permissions import Role
 from portal.jobs.models import Job
 from portal.jobs.worker import Worker
+from portal.lib.http_client import EgressPolicy
 from tests.api.scenario import now, run_server
 from tests.application.rows import insert
 from tests.conftest import ROOT, make_actor
@@ -340,7 +341,10 @@ def test_sample_receiver_accepts_once_and_rejects_altered_or_stale_calls(
             ),
             ("unsigned", ({}, body), 401),
         ):
-            assert delivery.post_webhook(url, *call, loopback=True) == (status, ""), name
+            assert delivery._send_webhook(url, *call, policy=EgressPolicy(loopback=True))[:2] == (
+                status,
+                "",
+            ), name
     assert events == [json.loads(body)]
 
 
@@ -366,14 +370,19 @@ def test_rotated_secret_also_signs_for_one_day_unless_revoked_at_once(
 
 def test_blocked_or_failed_webhook_call_returns_the_reason(monkeypatch) -> None:
     connections = fake_dns(monkeypatch, "1.1.1.1", "169.254.169.254")
-    status, detail = delivery.post_webhook("https://hooks.example/x", {}, b"")
+    status, detail, _pause = delivery._send_webhook("https://hooks.example/x", {}, b"", policy=EgressPolicy())
     assert (status, connections) == (None, [])
     assert "not public" in detail
     connections = fake_dns(monkeypatch, "1.1.1.1")
-    status, detail = delivery.post_webhook("https://hooks.example:8443/x", {}, b"")
+    status, detail, _pause = delivery._send_webhook(
+        "https://hooks.example:8443/x", {}, b"", policy=EgressPolicy()
+    )
     assert (status, connections) == (None, [("1.1.1.1", 8443)])
     assert "ConnectionRefusedError" in detail
-    assert delivery.post_webhook("http://hooks.example/x", {}, b"")[1] == "the address is not allowed"
+    assert (
+        delivery._send_webhook("http://hooks.example/x", {}, b"", policy=EgressPolicy())[1]
+        == "the address is not allowed"
+    )
 
 
 @pytest.mark.parametrize("is_allowed", [False, True])

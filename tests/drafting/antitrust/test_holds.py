@@ -34,29 +34,21 @@ def hold_if_flagged(scenario, text=FLAGGED_TEXT, object_id="c" * 32, kind="comme
     )
 
 
-def is_cleared(text=FLAGGED_TEXT, object_id="c" * 32, kind="comment"):
-    return db.read(
-        lambda session, _act: holds.is_text_cleared(session, kind, object_id, text), make_actor(at=AT)
-    )
-
-
 def decide(scenario, hold, *, clear=True, reason="It reports a fact."):
     return db.run(holds.decide_hold, scenario.staff, hold_id=hold.id, clear=clear, reason=reason)
 
 
 def test_flagged_text_is_held_until_counsel_clears_it(scenario):
     assert hold_if_flagged(scenario, "Please correct our title.") is None
-    assert is_cleared("Please correct our title.")
     hold = hold_if_flagged(scenario)
     assert hold.concerns == (AntitrustConcern.refusal,)
     assert hold.asked_by_name == scenario.staff.person_name
     assert [text for text, is_flagged in hold.pieces if is_flagged] == ["none of us will license"]
     assert "".join(text for text, _ in hold.pieces) == FLAGGED_TEXT
-    assert not is_cleared()
+    assert hold_if_flagged(scenario) is not None
     assert db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id) == (hold,)
     decided = decide(scenario, hold)
     assert (decided.decision, decided.reason, decided.decided_at) == ("cleared", "It reports a fact.", AT)
-    assert is_cleared()
     assert hold_if_flagged(scenario) is None
     assert db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id) == ()
     assert "drafting:wording:cleared" in list_log_kinds()
@@ -68,20 +60,18 @@ def list_log_kinds():
 
 def test_clearance_applies_only_to_same_text_and_object(scenario):
     decide(scenario, hold_if_flagged(scenario))
-    assert not is_cleared(FLAGGED_TEXT + " Ever.")
-    assert not is_cleared(object_id="d" * 32)
-    assert not is_cleared(kind="proposal")
     assert hold_if_flagged(scenario, FLAGGED_TEXT + " Ever.") is not None
+    assert hold_if_flagged(scenario, object_id="d" * 32) is not None
+    assert hold_if_flagged(scenario, kind="proposal") is not None
 
 
 def test_rejected_text_stays_held_until_counsel_reverses_decision(scenario):
     hold = hold_if_flagged(scenario)
     decide(scenario, hold, clear=False, reason="A joint refusal.")
     assert hold_if_flagged(scenario).decision == "refused"
-    assert not is_cleared()
     assert db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id) == ()
     decide(scenario, hold)
-    assert is_cleared()
+    assert hold_if_flagged(scenario) is None
 
 
 def test_same_flagged_text_creates_only_one_hold(scenario):
@@ -102,7 +92,7 @@ def test_hold_decision_requires_counsel_role_and_reason(scenario):
         db.run(holds.decide_hold, scenario.staff, hold_id="0" * 32, clear=True, reason="So.")
     with pytest.raises(Forbidden):
         db.read(holds.list_pending_holds, make_actor(Role.signatory, at=AT), campaign_id=scenario.campaign_id)
-    assert not is_cleared()
+    assert hold_if_flagged(scenario) is not None
 
 
 def test_staff_decide_only_while_there_is_no_counsel_and_the_log_says_so(scenario):

@@ -16,10 +16,8 @@ from portal.drafting.docx.structure import (
     map_source_chars,
 )
 from portal.drafting.docx.tracked_changes import apply_to_source
-from portal.drafting.text import markup
 from portal.drafting.text.document import Block, BlockKind
-from portal.drafting.text.inline import parse_inline
-from portal.drafting.text.markup import Span, SpanKind
+from portal.drafting.text.inline import Run, parse_inline, to_plain_text, write_inline
 from tests.drafting.docx.word_editor import WordSimulator, qualify_name, read_part, repack_docx
 from tests.drafting.docx.word_letter import (
     LETTER,
@@ -125,9 +123,8 @@ def test_word_export_identifies_revision_and_enables_track_changes():
         assert "NUMPAGES" in header
 
 
-SPAN = st.builds(
-    Span, st.sampled_from(SpanKind), st.text(st.sampled_from("ab \\*^[]。会"), min_size=1, max_size=8)
-)
+RUN_TEXT = st.text(st.sampled_from("ab \\*^[]。会"), min_size=1, max_size=8)
+RUNS = st.builds(Run, RUN_TEXT, italic=st.booleans()) | RUN_TEXT.map(lambda text: Run("", note=(Run(text),)))
 
 
 @given(SOURCES)
@@ -152,10 +149,10 @@ def make_letter_with(source):
 
 
 @pytest.mark.variation
-@given(st.lists(SPAN, min_size=1, max_size=6))
-def test_unedited_export_of_any_paragraph_imports_without_changes(spans):
-    source = markup.spans_to_source(tuple(spans)).strip()
-    if not markup.strip_markup(source).strip():
+@given(st.lists(RUNS, min_size=1, max_size=6))
+def test_unedited_export_of_any_paragraph_imports_without_changes(runs):
+    source = write_inline(runs).strip()
+    if not to_plain_text(source).strip():
         return
     document = make_letter_with(source)
     result = import_letter(export_letter(document), document)

@@ -1,17 +1,13 @@
-"""Parsing and writing emphasis and footnote markup."""
+"""Parsing emphasis and footnote markup."""
 
 import pytest
-from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.drafting.text.markup import (
     Span,
     SpanKind,
     check_marks,
-    escape_markup,
     parse_spans,
-    spans_to_source,
-    strip_markup,
 )
 
 WORDS, EMPHASIS, NOTE = SpanKind.words, SpanKind.emphasis, SpanKind.note
@@ -33,22 +29,6 @@ SIGNS = st.text(st.sampled_from("ab 、会*^[]\\1"), min_size=1, max_size=12)
 )
 def test_source_is_parsed_into_text_emphasis_and_footnote_spans(source, pieces):
     assert parse_spans(source) == tuple(Span(*piece) for piece in pieces)
-
-
-@given(st.lists(st.tuples(st.sampled_from(SpanKind), SIGNS), max_size=6))
-def test_spans_round_trip_through_source(drawn):
-    pieces = []
-    for kind, chars in drawn:
-        text = chars if kind is WORDS else chars.strip()
-        if not text or (pieces and pieces[-1].kind is kind is WORDS):
-            continue
-        pieces.append(Span(kind, text))
-    assert parse_spans(spans_to_source(tuple(pieces))) == tuple(pieces)
-
-
-@given(SIGNS)
-def test_escaped_text_round_trips_through_strip_markup(words):
-    assert strip_markup(escape_markup(words)) == words
 
 
 @pytest.mark.parametrize(

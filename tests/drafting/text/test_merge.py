@@ -5,10 +5,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.drafting.text.merge import list_changed_passages, merge_texts
-from portal.drafting.text.plain_text import split_passages
+from portal.drafting.text.plain_text import SourceParser
 from portal.drafting.text.redline import rebuild_new_text, rebuild_old_text
 
 BASE = "# Request\n\n## Facts {#facts}\n\nOne.\n\nTwo.\n\nThree.\n\n## Demands {#demands}\n\n1. Stop.\n2. Explain.\n3. Answer.\n"
+
+
+def split_passages(source):
+    return [chunk.text for chunk, _entry in SourceParser(source).chunks]
 
 
 def test_edits_to_different_passages_merge_without_conflict():

@@ -122,18 +122,15 @@ def test_redline_reconstructs_old_and_new_document(old, new):
     assert [(line.section_id, rebuild_new_text(line.pieces)) for line in lines if line.is_new] == lines_of(
         after
     )
-    old_lines = [(line.section_id, rebuild_old_text(line.pieces)) for line in lines if line.is_old]
+    kept = [line for line in lines if line.change not in {DiffKind.added, DiffKind.moved}]
+    old_lines = [(line.section_id, rebuild_old_text(line.pieces)) for line in kept]
     assert sorted(old_lines) == sorted(lines_of(before))
-    blocks = [
-        (line.section_id, rebuild_old_text(line.pieces))
-        for line in lines
-        if line.is_old and line.kind != "heading"
-    ]
+    blocks = [(line.section_id, rebuild_old_text(line.pieces)) for line in kept if line.kind != "heading"]
     for section in before.sections["en"]:  # Block order and section order are both preserved.
         assert [text for item, text in blocks if item == section.id] == [
             get_block_text(item) for item in section.blocks
         ]
-    headings = [line.section_id for line in lines if line.is_old and line.kind == "heading"]
+    headings = [line.section_id for line in kept if line.kind == "heading"]
     assert headings == [section.id for section in before.sections["en"]]
 
 

@@ -36,7 +36,7 @@ def portal(sqlite_database, setup, tmp_path) -> Iterator[SsoWorld]:
     world.provider = world.add_provider(world.member, issuer, client_id=CLIENT, secret=SECRET)
     world.update("UPDATE oidc_provider SET disabled_at = created_at WHERE id <> :id", id=world.provider)
     world.before = count_sign_in_rows()
-    discovery.clear_discovery_cache()
+    discovery._cache.clear()
     redirect = world.setup.redirect_uri(world.provider)
     server = make_server("localhost", portal_port, app, threaded=True)
     thread = threading.Thread(target=server.serve_forever)

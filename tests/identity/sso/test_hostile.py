@@ -569,7 +569,7 @@ def test_oidc_client_authenticates_by_basic_or_post_per_rfc_6749(world: SsoWorld
     try:
         world.sign_in()
         world.server.faults = with_metadata(token_endpoint_auth_methods_supported=["client_secret_post"])
-        discovery.clear_discovery_cache()
+        discovery._cache.clear()
         world.sign_in()
     finally:
         del world.server.token  # type: ignore[misc]

@@ -57,7 +57,7 @@ class SsoWorld:
 
     def fill(self) -> "SsoWorld":
         """Create the members, the users, the provider and Mina's link to it."""
-        discovery.clear_discovery_cache()
+        discovery._cache.clear()
         self.server.faults = ProviderFaults()
         db.run(self._fill, system_actor(datetime.now(UTC)))
         self.provider = self.add_provider(self.member)

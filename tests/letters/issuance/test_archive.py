@@ -26,11 +26,12 @@ from portal.letters.seal.long_term import ArchivalPdf, CertificateStatusError, c
 from portal.letters.seal.signer import load_sealer, seal_pdf
 from portal.letters.seal.timestamps import TimestampAuthority, TimestampError
 from portal.letters.verification import service as verification
-from portal.letters.verification.verifier import VerificationStatus, verify_bytes
+from portal.letters.verification.verifier import VerificationStatus
 from tests.letters.authorities import FakeAuthorities
 from tests.letters.seal_examples import AT, make_example_projection, make_sealed_letter, render_stub_pdf
 from tests.letters.world import open_test_installation
 from tests.support.scenarios.voting_site import site  # noqa: F401 - the fixture
+from tests.support.verification import verify_bytes
 
 
 @pytest.fixture(scope="module")

@@ -22,12 +22,12 @@ from portal.jobs import queue
 from portal.letters.issuance import service as issuance
 from portal.letters.models import Edition, Issue, IssueState
 from portal.letters.seal.signer import load_sealer, make_self_made_ca
-from portal.letters.verification.verifier import verify_bytes
 from portal.notifications import delivery, mailer
 from tests.letters.crash_script import run_until_crash
 from tests.letters.seal_examples import render_stub_pdf
 from tests.letters.world import open_test_installation
 from tests.support.tiers import SOAK
+from tests.support.verification import verify_bytes
 
 
 @pytest.fixture

@@ -17,7 +17,6 @@ from portal.core.errors import PortalError
 from portal.letters.issuance import service as issuance
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.seal.signer import seal_pdf
-from portal.letters.verification.verifier import verify_bytes
 from portal.lib.pdf.pagination import BlockTooTallError
 from portal.lib.pdf.text.bidi import has_right_to_left
 from portal.lib.pdf.text.characters import MissingGlyphError, UnprintableTextError
@@ -34,6 +33,7 @@ from tests.letters.world import open_test_installation
 from tests.lib.pdf.examples import make_sample_letter, make_schedule_csv
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.tiers import SOAK
+from tests.support.verification import verify_bytes
 
 HOSTILE_NAMES = list_hostile_names(500)
 NAMES_PER_LETTER = 25

@@ -5,7 +5,7 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict
-from portal.letters.register.public_text import find_withheld
+from portal.letters.register.public_text import list_mentioned_ids
 from portal.members import service as members
 from portal.members.models import Member, Merged
 from portal.signoffs.disclosure.notices import get_mention_notice, list_unconsented_mentions
@@ -65,8 +65,10 @@ def test_shared_text_may_have_other_names_of_public_signatory_only(portal):
     mention(portal, "Duinroos Pers")
     campaign_id = portal.issue().campaign_id
     rename(portal, SIGNATORY, "Helmgras Learning")
-    assert db.fetch(find_withheld, campaign_id, f"{OLD} agrees.") == OLD
-    assert db.fetch(find_withheld, campaign_id, "Helmgras Learning, once Duinroos Pers, agrees.") is None
+    assert db.fetch(list_mentioned_ids, campaign_id, f"{OLD} agrees.")
+    assert (
+        db.fetch(list_mentioned_ids, campaign_id, "Helmgras Learning, once Duinroos Pers, agrees.") == set()
+    )
 
 
 def test_officer_is_warned_that_renamed_signatory_keeps_its_old_name(portal):

@@ -11,7 +11,6 @@ from portal.letters.issuance import service as issuance
 from portal.letters.models import Edition
 from portal.letters.seal.signer import seal_pdf
 from portal.letters.seal.timestamps import TimestampAuthority, TimestampError, call_with_failover
-from portal.letters.verification.verifier import verify_bytes
 from portal.notifications import delivery, mailer
 from tests.letters.authorities import INVALID, SLOW, FakeAuthorities
 from tests.letters.seal_examples import (
@@ -24,6 +23,7 @@ from tests.letters.seal_examples import (
     render_stub_pdf,
 )
 from tests.letters.world import open_test_installation
+from tests.support.verification import verify_bytes
 
 UNREACHABLE_URL = "http://127.0.0.1:9/"
 

@@ -20,7 +20,6 @@ from portal.letters.seal import signing_library as library
 from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification.pdf_reader import serialize_uncompressed
 from portal.letters.verification.verdict import StepName
-from portal.letters.verification.verifier import verify_bytes
 from portal.lib.pdf.append import check_appendable
 from portal.lib.pdf.images import describe_image, read_image
 from tests.letters.forgeries.genuine import CHART
@@ -33,6 +32,7 @@ from tests.letters.seal_examples import (
     make_log_entry,
     make_log_proof,
 )
+from tests.support.verification import verify_bytes
 
 FIRST_PAGE = 3
 """The object number of the upload's first page."""

@@ -16,7 +16,6 @@ from portal.config import ROOT
 from portal.core.digest import canonical_json, digest_bytes
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.verification.verdict import StepName, VerificationStatus
-from portal.letters.verification.verifier import verify_bytes
 from tests.letters.forgeries import (
     KINDS,
     DetectedBy,
@@ -32,6 +31,7 @@ from tests.letters.forgeries import (
 from tests.letters.forgeries.genuine import get_genuine_letters, render_unsealed
 from tests.letters.seal_examples import LOG, get_test_sealer
 from tests.support.tiers import SOAK
+from tests.support.verification import verify_bytes
 
 GROUPS = (appended, shadow, signatures, structure, contents)
 DOCS = ROOT / "docs" / "verifying.md"

@@ -20,7 +20,6 @@ from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification.pdf_reader import PAGES_DIFFER, SealedPdf
 from portal.letters.verification.specimens import SPECIMENS as LETTERS
 from portal.letters.verification.verdict import StepName
-from portal.letters.verification.verifier import verify_bytes
 from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.compression import is_same_document
 from portal.lib.pdf.interpreters import LEGACY, emulate, sum_lengths
@@ -32,6 +31,7 @@ from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from tests.letters.forgeries.genuine import make_seal_facts, render_unsealed
 from tests.letters.seal_examples import AT, get_test_sealer
 from tests.lib.pdf.examples import make_sample_letter
+from tests.support.verification import verify_bytes
 
 pytestmark = pytest.mark.rendering
 compress = zlib.compress

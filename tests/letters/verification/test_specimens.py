@@ -22,7 +22,6 @@ from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification import service
 from portal.letters.verification.specimens import SPECIMENS as LETTERS
 from portal.letters.verification.verdict import StepName
-from portal.letters.verification.verifier import verify_bytes
 from portal.lib.pdf.pagination import TextBlock
 from portal.lib.pdf.text.font_files import load_font_catalogue
 from portal.signoffs.receipts.pdf import LAYOUTS
@@ -37,6 +36,7 @@ from tests.letters.forgeries.genuine import (
 from tests.letters.record_examples import SALT, SIGNATORIES, make_letter_content
 from tests.letters.seal_examples import AT, LOG, get_test_sealer
 from tests.letters.verification.test_verifier import register_of, verify
+from tests.support.verification import verify_bytes
 from tests.upgrade.client import Browser
 
 LETTER_LAYOUTS = range(OLDEST_LAYOUT, LAYOUT + 1)

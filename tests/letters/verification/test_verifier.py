@@ -26,7 +26,7 @@ from portal.letters.verification.verdict import (
     get_step_title,
     serialize_verdict,
 )
-from portal.letters.verification.verifier import check_register, verify_bytes, verify_in_subprocess
+from portal.letters.verification.verifier import check_register, verify_in_subprocess
 from tests.letters.seal_examples import (
     AT,
     LOG,
@@ -38,6 +38,7 @@ from tests.letters.seal_examples import (
     render_stub_pdf,
 )
 from tests.support.tiers import sample_size
+from tests.support.verification import verify_bytes
 
 S = StepName
 STUB_RENDERER = "tests.letters.seal_examples:render_stub_pdf"

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.members.registry.columns import COLUMNS
+from portal.members.registry.columns import MEMBERS_SCHEMA
 from portal.members.registry.spreadsheet import read_members_csv
 from portal.members.registry.validation import (
     MemberRow,
@@ -61,12 +61,13 @@ def test_member_csv_is_parsed_in_any_encoding_delimiter_and_line_ending(encoding
 def test_every_heading_synonym_maps_to_its_column():
     values = {"country": "JP", "kind": "company", "contact_email": "a@a.example", "name_ja": "楓"}
     values["copied"] = "b@a.example"
-    for column, headings in COLUMNS.items():
+    synonyms = {field.key: (*field.synonyms, *field.weak_synonyms) for field in MEMBERS_SCHEMA.fields}
+    for column, headings in synonyms.items():
         for heading in headings:
             name = "" if column in {"name_en", "name_ja"} else ",name_en"
             value = values.get(column, "x")
             parsed = read_members_csv(f"{heading.upper()}{name}\n{value}{',X' if name else ''}\n".encode())
-            assert parsed.columns[0] == column or heading in COLUMNS["name_en"], heading
+            assert parsed.columns[0] == column or heading in synonyms["name_en"], heading
 
 
 def test_non_bmp_and_variant_kanji_are_preserved_in_member_names():

@@ -16,11 +16,11 @@ from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
 from portal.evidence import service as evidence
-from portal.letters import service as letters
 from portal.letters.installation import open_installation
 from portal.letters.verification.service import check_file
 from portal.ops.backup import create, dump, restore
 from tests.ops.backup.conftest import carry_and_issue, stamp_head_revision
+from tests.support.editions import list_edition_digests
 from tests.support.tiers import sample_size
 
 pytestmark = pytest.mark.postgres
@@ -125,7 +125,7 @@ def test_backup_taken_under_load_restores_completely_into_the_other_database(
     exhibits = db.read(evidence.list_exhibits, scenario.staff, campaign_id=scenario.campaign_id)
     assert dict(acknowledged).items() <= {exhibit.id: exhibit.sha256 for exhibit in exhibits}.items()
     assert all(target.files.is_intact(digest) for _, digest in acknowledged)
-    for digest in db.read(lambda session, _act: letters.list_registered_digests(session), now):
+    for digest in list_edition_digests():
         data = target.files.get(digest)
         if data.startswith(b"%PDF"):
             letter = tmp_path / new_id()

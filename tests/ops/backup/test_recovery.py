@@ -26,7 +26,6 @@ from portal.letters.issuance import service as issuance
 from portal.letters.preflight import service as preflight
 from portal.letters.seal.signer import load_sealer
 from portal.letters.verification import service as verification
-from portal.letters.verification.verifier import verify_bytes
 from portal.notifications import delivery, mailer, outbox
 from portal.ops.backup import create, restore
 from portal.ops.backup import recovery as backup_recovery
@@ -46,6 +45,7 @@ from tests.signoffs.requests import helpers as requests
 from tests.signoffs.scenario import create_test_campaign
 from tests.support.scenarios.mail_queue import enqueue_mail
 from tests.support.sessions import bypass_step_up
+from tests.support.verification import verify_bytes
 
 PASSPHRASE = "three words and some more"
 BASE_URL = "https://portal.association.example"

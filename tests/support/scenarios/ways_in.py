@@ -150,7 +150,7 @@ class Company:
         return self.browse_as(address).open(find_last(address, r"/invitation/[\w-]+"))
 
     def add_provider(self, max_age=timedelta(hours=12)):
-        discovery.clear_discovery_cache()
+        discovery._cache.clear()
         self.provider_id = db.run(
             identity.add_provider,
             self.staff,

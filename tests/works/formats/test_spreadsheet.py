@@ -131,9 +131,7 @@ def test_invalid_row_is_skipped_and_reported_with_line_and_column(cells, column)
     assert {p.line for p in result.problems} == {3}
     if column:
         assert [p.column for p in result.problems] == [column]
-    problem = result.problems[0].as_problem()
-    assert problem.where.startswith("line 3, column ")
-    assert str(problem.sentence).endswith(".")
+    assert str(result.problems[0].sentence).endswith(".")
 
 
 @pytest.mark.parametrize(

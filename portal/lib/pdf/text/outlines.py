@@ -53,13 +53,3 @@ def draw_text_outlines(style: FontFamily, text: str, size: float, x: float, y: f
             run.face.outline(glyph.gid, TransformPen(pen, matrix))
             left += glyph.advance
     return " ".join([*pen.codes, "f"])
-
-
-def svg_path_to_pdf(data: str, matrix: tuple[float, float, float, float, float, float]) -> str:
-    """Convert SVG path *data* to PDF path operators, transformed by the affine *matrix*."""
-    # Imported lazily: it loads an XML parser, which most letters do not need.
-    from fontTools.svgLib.path import parse_path
-
-    pen = _PdfPathPen()
-    parse_path(data, TransformPen(pen, matrix))
-    return " ".join(pen.codes)
