@@ -12,7 +12,6 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns import service
 from portal.campaigns.forms import (
-    BulkInviteForm,
     CampaignForm,
     InvitationResponseForm,
     InviteForm,
@@ -31,12 +30,9 @@ from portal.members import names as member_names
 from portal.members import service as members
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.jinja.filters import select_translation
 from portal.web.responses import flash_and_redirect
 
 bp = Blueprint("campaigns", __name__)
-
-_MAX_BULK_INVITES = 500
 
 
 @bp.app_template_filter("shared_in")
@@ -77,28 +73,6 @@ PARTICIPATION_LABELS: dict[ParticipationState, tuple[LazyMessage, str]] = {
     ParticipationState.declined: (msg("Not taking part"), "bad"),
     ParticipationState.left: (msg("No longer taking part"), "plain"),
 }
-
-
-@route(bp, "/campaigns", Permission.campaign_read)
-def index() -> ResponseReturnValue:
-    """Redirect to the list of letters."""
-    return redirect(url_for("desk.home"), 303)
-
-
-@route(bp, "/campaigns/new", Permission.campaign_create, methods=("GET", "POST"))
-def new() -> ResponseReturnValue:
-    """Create a campaign."""
-    form = CampaignForm()
-    if form.validate_on_submit():
-        with form.catch_errors(ValidationError, inline=False):
-            campaign = db.run(service.create_campaign, current_actor(), **form.values())
-            return flash_and_redirect(
-                msg("Saved. Next, invite members to take part."),
-                "campaigns.invite",
-                campaign_id=campaign.id,
-            )
-    page = render_template("campaigns/edit.html", form=form, campaign=None, problems=form.problems)
-    return page, form.status_code
 
 
 @route(bp, "/campaigns/<campaign_id>/edit", Permission.campaign_edit, methods=("GET", "POST"))
@@ -201,34 +175,13 @@ def invite(campaign_id: str) -> ResponseReturnValue:
     if request.method == "GET":
         form.members.data = [member.id for member in candidates]
     if form.validate_on_submit():
-        return _invite_members(campaign_id, form.members.data)
+        count = db.run(service.invite_members, act, campaign_id=campaign_id, member_ids=form.members.data)
+        message = msg_plural(
+            "%(n)s member invited to take part.", "%(n)s members invited to take part.", count
+        )
+        return flash_and_redirect(message, "desk.status", campaign_id=campaign_id)
     page = render_template("campaigns/invite.html", campaign=campaign, form=form, candidates=candidates)
     return page, form.status_code
-
-
-@route(bp, "/campaigns/ask", Permission.campaign_invite, methods=("GET", "POST"))
-def ask() -> ResponseReturnValue:
-    """Invite the members selected in the registry to a campaign chosen on this page."""
-    act = current_actor()
-    ids = request.values.getlist("member")[:_MAX_BULK_INVITES]
-    selected = db.fetch(members.load_members, ids)
-    form = BulkInviteForm()
-    form.campaign.choices = [
-        (campaign.id, select_translation(campaign.title)) for campaign in db.read(service.list_campaigns, act)
-    ]
-    if selected and form.validate_on_submit():
-        return _invite_members(form.campaign.data, list(selected))
-    names = [
-        member.names for member in member_names.sort_members(selected.values(), member_names.OrderRule.gojuon)
-    ]
-    page = render_template("campaigns/ask.html", form=form, chosen=selected, names=names)
-    return page, form.status_code
-
-
-def _invite_members(campaign_id: str, member_ids: list[str]) -> ResponseReturnValue:
-    count = db.run(service.invite_members, current_actor(), campaign_id=campaign_id, member_ids=member_ids)
-    message = msg_plural("%(n)s member invited to take part.", "%(n)s members invited to take part.", count)
-    return flash_and_redirect(message, "desk.status", campaign_id=campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/answer", Permission.campaign_answer, methods=("POST",))
@@ -247,7 +200,7 @@ def answer(campaign_id: str) -> ResponseReturnValue:
         reason=form.reason.data or "",
     )
     message = msg("Your company is taking part.") if join else msg("Your company is not taking part.")
-    return flash_and_redirect(message, "desk.campaign", campaign_id=campaign_id)
+    return flash_and_redirect(message, "desk.letter", campaign_id=campaign_id)
 
 
 def _to_form_data(campaign: service.CampaignView) -> dict[str, Any]:

@@ -32,20 +32,6 @@ from portal.members.dto import (
     get_country_language,
 )
 from portal.members.invitations.answers import accept_invitation, decline_invitation, read_invitation
-from portal.members.invitations.bulk import (
-    BULK_INVITE_BINDING,
-    InvitationPlan,
-    PlannedInvitation,
-    invite_many,
-    plan_invitations,
-)
-from portal.members.invitations.bulk_parser import (
-    INVITATIONS_SCHEMA,
-    InvitationLine,
-    ParsedInvitations,
-    read_invitation_lines,
-    read_invitation_table,
-)
 from portal.members.invitations.handover import get_pending_successor, hand_over
 from portal.members.invitations.referrals import (
     dismiss_invitation_answer,
@@ -178,8 +164,6 @@ from portal.members.setup.settings import (
 __all__ = [
     "ADDRESS_CORRECTION_BINDING",
     "ASSURANCE_BINDING",
-    "BULK_INVITE_BINDING",
-    "INVITATIONS_SCHEMA",
     "KIND_LABELS",
     "MAX_LOGO_BYTES",
     "MEMBERS_SCHEMA",
@@ -196,16 +180,12 @@ __all__ = [
     "EvidenceUpload",
     "EvidenceView",
     "ImportPlan",
-    "InvitationLine",
-    "InvitationPlan",
     "InvitationView",
     "MemberRow",
     "MemberView",
     "MergedEntry",
     "OrderRule",
-    "ParsedInvitations",
     "ParsedMembersFile",
-    "PlannedInvitation",
     "Recipient",
     "RollMember",
     "SeatView",
@@ -266,7 +246,6 @@ __all__ = [
     "has_pending_invitations",
     "import_members",
     "include_merge_targets",
-    "invite_many",
     "invite_person",
     "invite_referred_colleague",
     "is_last_manager",
@@ -298,12 +277,9 @@ __all__ = [
     "needs_setup",
     "parse_reminder_days",
     "plan_import",
-    "plan_invitations",
     "prepare_logo",
     "read_evidence",
     "read_invitation",
-    "read_invitation_lines",
-    "read_invitation_table",
     "read_members_csv",
     "redirect_invitation",
     "refuse_authority",

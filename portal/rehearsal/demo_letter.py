@@ -37,7 +37,6 @@ from portal.signoffs.dto import RoundView
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.models import RequestState, SignOnLink, SignOnRequest
 from portal.tasks import service as tasks
-from portal.works import service as works
 
 SIGNER_EMAIL: Final = "hana@kumo-toys.example"
 """The signer who has no account and has not answered. Theirs is the last signature needed."""
@@ -139,7 +138,7 @@ def publish_demo_letter(at: datetime, house: Installation) -> None:
     round_ = _send_letter_to_publish(staff, signers)
     for row in load_example_association()["member"]:
         if seat := seats.get(row["slug"]):
-            _sign_letter(scenario.actor_for_seat(seat, at - timedelta(hours=1)), staff, round_, row, house)
+            _sign_letter(scenario.actor_for_seat(seat, at - timedelta(hours=1)), round_, row, house)
     officers = db.fetch(members.list_active_seats, None, Role.officer)
     officer = scenario.actor_for_seat(next(seat for seat in officers if seat.roles == {Role.officer}), at)
     staff = scenario.actor_for_seat(db.read(find_seat, system, None, Role.case_manager), at)
@@ -211,7 +210,6 @@ def _send_letter_to_publish(staff: Actor, signers: list[sending.Signer]) -> sign
 
 def _sign_letter(
     signer: Actor,
-    staff: Actor,
     round_: signoffs.RoundView,
     row: Mapping[str, Any],
     installation: Installation,
@@ -221,8 +219,7 @@ def _sign_letter(
     db.run(campaigns.answer_invitation, signer, campaign_id=campaign_id, member_id=member_id, join=True)
     logo = members.prepare_logo((EXAMPLE / "logos" / f"{row['slug']}.png").read_bytes())
     db.run(members.set_member_logo, signer, member_id=member_id, png=logo, files=installation.files)
-    submission = scenario.submit_works_file(signer, campaign_id, build_works_csv(row["works"]), "works.csv")
-    db.run(works.accept_submissions, staff, campaign_id=campaign_id, submission_ids=[submission.id])
+    scenario.submit_works_file(signer, campaign_id, build_works_csv(row["works"]), "works.csv")
     naming, listing = ("unnamed", "withheld") if row["slug"] == _UNNAMED_SLUG else ("public", "public")
     scenario.approve_round(signer, round_.id, naming=naming, listing=listing)
 

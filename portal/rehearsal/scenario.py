@@ -21,8 +21,8 @@ from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.digest import canonical_json
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.drafting import read_confirmations, working_copy
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.composition import brief as briefs
 from portal.evidence import service as evidence
 from portal.jobs.worker import Worker
@@ -293,9 +293,8 @@ def enqueue_list_check(
 def approve_round(
     act: Actor, round_id: str, *, naming: str = "public", listing: str = "public"
 ) -> signoffs.ReceiptView:
-    """Mark the revision as read and sign it off, with the digests that the page would display."""
+    """Sign off the round's revision, with the digests that the page would display."""
     ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
-    db.run(read_confirmations.confirm_read, act, revision_id=ballot.round.revision_id)
     consents = {"text": True, "mandate": True, "naming": naming, "listing": listing, "corrections": True}
     return db.run(
         signoffs.submit_signoff,

@@ -82,7 +82,7 @@ _SECTIONS: tuple[tuple[str | None, tuple[str, ...]], ...] = (
     )),
     ("desk.home", (
         "campaigns.", "drafting.", "works.", "evidence.", "correspondence.", "signoffs.", "sending.",
-        "letters.", "desk.status", "desk.figures", "desk.campaign",
+        "letters.", "desk.status", "desk.figures",
     )),
 )  # fmt: skip
 """Navigation links and the endpoint prefixes of their pages. The first match applies."""

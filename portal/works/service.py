@@ -79,7 +79,6 @@ from portal.works.submissions.latest import (
 )
 from portal.works.submissions.review import (
     accept_submission,
-    accept_submissions,
     get_submission_remarks,
     get_submitted_work,
     list_own_remarks,
@@ -132,7 +131,6 @@ __all__ = [
     "WorkSearchHit",
     "WorkSearchResults",
     "accept_submission",
-    "accept_submissions",
     "answer_claims",
     "ask_claimants",
     "build_works_schedule",

@@ -3,10 +3,7 @@
 import pytest
 
 from portal.core.i18n.messages import LANGUAGES
-from portal.core.permissions import MEMBER_ROLES, Role
 from portal.lib.tables.headings import Exactness, HeadingMatcher
-from portal.members.dto import ROLE_LABELS as MEMBER_ROLE_LABELS
-from portal.members.invitations.bulk_parser import INVITATIONS_SCHEMA, read_roles
 from portal.members.registry.columns import MEMBERS_SCHEMA
 from portal.sending.signers import SIGNERS_SCHEMA
 from portal.works.fields import cell_parsers, multi_value_cells, work
@@ -24,13 +21,6 @@ def parse_title_type(label):
     return title.type
 
 
-def parse_member_role(label):
-    roles, unknown = read_roles(label)
-    assert not unknown
-    (role,) = roles
-    return role
-
-
 def match_heading(schema, heading):
     """Return the field that *heading* names, or None if the match is only a guess."""
     best = min(HeadingMatcher(schema, {}).match(heading), default=None)
@@ -46,9 +36,8 @@ def match_heading(schema, heading):
         (work.ROLE_LABELS, cell_parsers.parse_holder_role),
         (work.RIGHT_LABELS, parse_right),
         (work.TITLE_LABELS, parse_title_type),
-        ({role: MEMBER_ROLE_LABELS[role][0] for role in MEMBER_ROLES}, parse_member_role),
     ],
-    ids=["type", "listing", "holder role", "right", "title type", "member role"],
+    ids=["type", "listing", "holder role", "right", "title type"],
 )
 def test_importers_accept_the_value_labels_shown_on_pages(labels, parse, language):
     assert [parse(label.render(language)) for label in labels.values()] == list(labels)
@@ -57,8 +46,8 @@ def test_importers_accept_the_value_labels_shown_on_pages(labels, parse, languag
 @pytest.mark.parametrize("language", LANGUAGES)
 @pytest.mark.parametrize(
     "schema",
-    [WORKS_SCHEMA, MEMBERS_SCHEMA, INVITATIONS_SCHEMA, SIGNERS_SCHEMA],
-    ids=["works", "members", "invitations", "signers"],
+    [WORKS_SCHEMA, MEMBERS_SCHEMA, SIGNERS_SCHEMA],
+    ids=["works", "members", "signers"],
 )
 def test_importers_accept_the_column_labels_shown_on_pages(schema, language):
     expected = {field.label.render(language): field.key for field in schema.fields}
@@ -69,10 +58,6 @@ def test_importers_accept_the_column_labels_shown_on_pages(schema, language):
 @pytest.mark.parametrize(
     ("parse", "labels", "expected"),
     [
-        (parse_member_role, ["Reader", "閲覧者"], Role.viewer),
-        (parse_member_role, ["Contributor", "編集担当"], Role.contributor),
-        (parse_member_role, ["Signatory", "署名権者"], Role.signatory),
-        (parse_member_role, ["Manager of seats", "管理担当"], Role.manager),
         (cell_parsers.parse_listing, ["Publicly", "公開する"], "public"),
         (cell_parsers.parse_listing, ["To the addressee only", "宛先に限る"], "addressee"),
         (cell_parsers.parse_listing, ["Not at all", "掲載しない"], "withheld"),

@@ -71,7 +71,7 @@ def test_no_error_page_shows_untranslated_text(app: Flask, corpus: Corpus, perso
                 client.get("/nothing-here"),
                 client.get("/healthz/none"),
                 client.post("/account"),
-                client.post("/campaigns/new"),
+                client.post("/letters/new"),
                 client.get("/language"),
                 client.get("/messages"),
                 client.get("/drafts/" + "0" * 32),

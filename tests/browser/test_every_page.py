@@ -77,10 +77,7 @@ EXEMPT_ENDPOINTS = {
     ),
     **dict.fromkeys(
         (
-            "campaigns.index",
             "demo.signer_email",
-            "desk.board",
-            "desk.campaign",
             "desk.letter",
             "signoffs.countersign",
         ),

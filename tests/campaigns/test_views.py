@@ -5,11 +5,19 @@ import pytest
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of, client_with_new_seat, submit
 from tests.campaigns.test_service import create_actors
+from tests.support.association import create_association
 
 
 def get_page_text(response) -> str:
     assert response.status_code == 200, response.text
     return text_of(page(response.text))
+
+
+def create_campaign(staff, addressee: str) -> str:
+    """Start a letter from the questionnaire, and return its campaign's path."""
+    create_association()
+    created = submit(staff, "/letters/new", start="template", addressee=addressee)
+    return "/".join(created.location.split("/")[:3])
 
 
 def test_staff_create_campaign_and_invited_member_joins_through_pages(app):
@@ -19,19 +27,14 @@ def test_staff_create_campaign_and_invited_member_joins_through_pages(app):
         client_of(app, actors.member),
         client_of(app, actors.other_member),
     )
-    assert staff.get("/campaigns").location == "/"
-    empty = submit(staff, "/campaigns/new", order_rule="gojuon")
-    assert empty.status_code == 422
-    created = submit(
-        staff,
-        "/campaigns/new",
-        title_en="Fable Video 2",
-        title_ja="動画生成モデル",
-        addressee_en="Fable Systems Inc.",
-        order_rule="gojuon",
-    )
-    assert created.status_code == 303
-    url = created.headers["Location"].removesuffix("/invite")
+    url = create_campaign(staff, "Fable Systems Inc.")
+    assert submit(staff, f"{url}/edit", title_en="", title_ja="", order_rule="gojuon").status_code == 422
+    settings = {
+        "title_en": "Fable Video 2",
+        "title_ja": "動画生成モデル",
+        "addressee_en": "Fable Systems Inc.",
+    }
+    assert submit(staff, f"{url}/edit", order_rule="gojuon", **settings).status_code == 303
     assert " required" not in staff.get(f"{url}/invite").text  # The browser must allow any subset.
     assert submit(staff, f"{url}/invite").status_code == 422
     assert submit(staff, f"{url}/invite", members=[actors.member.member_id]).status_code == 303
@@ -41,7 +44,7 @@ def test_staff_create_campaign_and_invited_member_joins_through_pages(app):
         or "動画生成モデル" in staff.get(f"{url}/edit").text
     )
     assert uninvited.get(url).status_code == 404
-    assert "Fable" not in uninvited.get("/campaigns", follow_redirects=True).text
+    assert "Fable" not in uninvited.get("/", follow_redirects=True).text
     assert "Do not take part" in get_page_text(invited.get(url))
     assert submit(invited, f"{url}/answer", on=url, answer="join").status_code == 303
     assert "Your company is taking part." in get_page_text(invited.get(url))
@@ -55,8 +58,7 @@ def test_staff_create_campaign_and_invited_member_joins_through_pages(app):
 def test_member_cannot_see_other_invited_members(app):
     actors = create_actors()
     staff, client = client_with_new_seat(app, actors.staff), client_of(app, actors.member)
-    created = submit(staff, "/campaigns/new", title_en="Case", addressee_en="X", order_rule="gojuon")
-    url = created.headers["Location"].removesuffix("/invite")
+    url = create_campaign(staff, "X")
     submit(staff, f"{url}/invite", members=[actors.member.member_id, actors.other_member.member_id])
     assert actors.other_member.member_id in staff.get(url, follow_redirects=True).text
     assert actors.other_member.member_id not in client.get(url).text

@@ -16,7 +16,6 @@ from portal.dashboard import filters
 from portal.dashboard.company_table import load_all_companies
 from portal.dashboard.last_contact import get_last_contacts
 from portal.dashboard.progress import get_campaign_status
-from portal.drafting import read_confirmations
 from portal.members.invitations.service import create_invitation
 from portal.members.models import Seat
 from portal.notifications.models import Message
@@ -26,6 +25,7 @@ from tests.application.small_app import small_app, submit
 from tests.sending.link_visitor import execute
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import build_scenario
+from tests.support.read_confirmations import store_read_confirmation
 from tests.support.sessions import client_for
 
 NOW = datetime.now(UTC)
@@ -41,7 +41,7 @@ class Voting:
         self.scenario.staff = self.scenario.at(self.scenario.staff, NOW - 2 * DAY)
         self.scenario.open("2/3", deadline=NOW + 4 * DAY, **options)
         self.client = client_for(app, self.scenario.staff.person_id)
-        self.path = f"/campaigns/{self.scenario.campaign_id}/board"
+        self.path = f"/campaigns/{self.scenario.campaign_id}"
 
     def board(self):
         status = db.read(get_campaign_status, self.scenario.staff, self.scenario.campaign_id)
@@ -58,7 +58,7 @@ class Voting:
         return [int(n) for n in re.findall(r'<th scope="row">.*?Company (\d+),', self.text(query))]
 
     def text(self, query=""):
-        return self.client.get(self.path + query, follow_redirects=True).text
+        return self.client.get(f"{self.path}/status{query}", follow_redirects=True).text
 
 
 @pytest.fixture
@@ -70,10 +70,9 @@ def test_board_shows_each_members_progress(voting):
     scenario = voting.scenario
     scenario.sign(0, at=NOW - DAY)
     scenario.sign(1, "decline", reason="No.", at=NOW - DAY)
-    db.run(
-        read_confirmations.confirm_read,
+    store_read_confirmation(
         scenario.signatories[scenario.member_ids[2]],
-        revision_id=scenario.round.revision_id,
+        scenario.round.revision_id,
     )
     progress = {line.member_id: line.progress for line in voting.board().lines}
     assert [progress[member_id] for member_id in scenario.member_ids] == ["approved", "declined", "read"]
@@ -120,24 +119,24 @@ def _signatory_email(scenario, n):
 
 
 @pytest.mark.integration
-def test_reminder_route_reminds_selected_members_and_preserves_filters(voting):
+def test_reminder_route_reminds_selected_members(voting):
     scenario = voting.scenario
     scenario.sign(0)
     assert voting.names("?vote=missing") == [1, 2]
     assert voting.names("?vote=answered") == [0]
-    path = f"/rounds/{scenario.round.id}/reminders?vote=missing&sort=last"
-    fields = {"member": scenario.member_ids[1], "back": "board"}
+    path = f"/rounds/{scenario.round.id}/reminders"
+    fields = {"member": scenario.member_ids[1]}
     response = submit(voting.client, path, on="/account", **fields)
-    assert response.headers["Location"].endswith(f"{voting.path}?vote=missing&sort=last")
+    assert response.headers["Location"] == f"/rounds/{scenario.round.id}"
     assert "Reminder sent to 1 company." in voting.text()
     submit(voting.client, path, on="/account", **fields)
     assert (
         "Reminders sent to 0 companies. 1 company was skipped because it was reminded in the last 24 hours."
         in voting.text()
     )
-    submit(voting.client, path, on="/account", back="board")
+    submit(voting.client, path, on="/account")
     assert "Select at least one member to remind" in voting.text()
-    submit(voting.client, path, on="/account", all="yes", back="board")
+    submit(voting.client, path, on="/account", all="yes")
     assert [len(contact.reminders) for contact in voting.contacts()] == [0, 1, 1]
 
 
@@ -160,12 +159,12 @@ def test_board_csv_export_applies_the_current_filter(voting):
     voting.scenario.sign(0)
     rows = list(
         csv.DictReader(
-            io.StringIO(voting.client.get(f"{voting.path}.csv?vote=missing").data.decode("utf-8-sig"))
+            io.StringIO(voting.client.get(f"{voting.path}/board.csv?vote=missing").data.decode("utf-8-sig"))
         )
     )
     assert [row["name_en"] for row in rows] == ["Company 1, Inc.", "Company 2, Inc."]
     assert {row["last_contact"] for row in rows} == {"signoffs/request"}
-    assert len(voting.client.get(f"{voting.path}.csv").data.splitlines()) == 4
+    assert len(voting.client.get(f"{voting.path}/board.csv").data.splitlines()) == 4
 
 
 @pytest.mark.integration

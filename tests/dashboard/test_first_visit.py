@@ -73,7 +73,7 @@ def test_campaign_pages_return_404_to_uninvited_member(app):
     scenario = make_works_scenario()
     client = client_with_new_seat(app, scenario.stranger)
     assert "No letters yet." in client.get("/").text
-    for suffix in ("", "/steps", "/letters", "/exhibits", "/works"):
+    for suffix in ("", "/letter", "/letters", "/exhibits", "/works"):
         assert client.get(f"/campaigns/{scenario.campaign_id}{suffix}").status_code == 404, suffix
 
 

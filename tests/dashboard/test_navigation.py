@@ -78,8 +78,8 @@ def test_contact_with_the_recipient_can_be_noted_before_the_first_letter(app):
 
 
 @pytest.mark.variation
-def test_former_checklist_redirects_to_the_signing_page(site, round_id):
-    path = f"/campaigns/{site.scenario.campaign_id}/steps"
+def test_letter_link_redirects_a_member_to_the_signing_page(site, round_id):
+    path = f"/campaigns/{site.scenario.campaign_id}/letter"
     response = site.client(site.member(0)).get(path, follow_redirects=True)
     assert response.request.path == f"/rounds/{round_id}/sign"
 
@@ -105,7 +105,7 @@ def test_email_code_session_sees_only_accessible_links(site, round_id):
     pages = (
         receipt,
         signer.client.get(campaign).text,
-        signer.client.get(f"{campaign}/steps", follow_redirects=True).text,
+        signer.client.get(f"{campaign}/letter", follow_redirects=True).text,
     )
     assert 'aria-label="Main"' not in receipt
     for link in set(re.findall(r'(?:<a [^>]*href|role="search"[^>]*action)="(/[^"#]*)', "".join(pages))):

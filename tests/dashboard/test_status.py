@@ -176,7 +176,7 @@ def test_discarded_letter_shows_its_stage_and_offers_to_write_another(app):
 
 
 @pytest.mark.integration
-def test_board_and_campaign_urls_redirect_auditor_counsel_and_officer_to_status(app):
+def test_campaign_urls_redirect_auditor_counsel_and_officer_to_status(app):
     scenario = build_recent_scenario()
     round_, campaign = open_round(scenario), f"/campaigns/{scenario.campaign_id}"
     for role in (Role.auditor, Role.counsel, Role.officer):
@@ -184,7 +184,7 @@ def test_board_and_campaign_urls_redirect_auditor_counsel_and_officer_to_status(
         with db.transaction() as session:
             insert(session, "person", id=reader.person_id, language="en")
         client = client_with_new_seat(app, reader)
-        board = read_status(app, scenario, f"{campaign}/board?q=Company+1&vote=missing", client)
+        board = read_status(app, scenario, f"{campaign}/status?q=Company+1&vote=missing", client)
         assert board.path == f"/rounds/{round_.id}?q=Company+1&vote=missing"
         about = read_status(app, scenario, campaign, client)
         assert (about.stage, about.primary) == ("Out for signature", [])

@@ -14,6 +14,7 @@ from tests.application.html_checks import page, text_of
 from tests.application.rows import insert
 from tests.application.small_app import client_with_new_seat, submit
 from tests.conftest import make_actor
+from tests.support.association import create_association
 from tests.works.sample_lists import AT, make_works_scenario
 
 
@@ -58,21 +59,13 @@ def test_member_import_errors_name_row_and_column_in_japanese(app):
     assert not re.search(r"line \d|column", text)
 
 
-def test_bulk_invitation_preview_shows_errors_in_japanese(app):
-    client = japanese_client(app, create_administrator())
-    response = submit(client, "/members/invitations", lines="a, no address@", roles=["viewer"], language="ja")
-    assert response.status_code == 200  # A preview of the parsed lines. Nothing is sent.
-    table = next(page(response.text).iter("table"))
-    text = text_of(table)
-    assert "会員" in text
-    assert "招待不可" in text
-    assert_no_english(text, "name@company.example", "no address@")
-
-
 @pytest.mark.variation
 def test_japanese_campaign_form_errors_hide_internal_field_names(app):
     client = japanese_client(app, create_administrator())
-    response = submit(client, "/campaigns/new", addressee_en="Fable", order_rule="gojuon")
+    create_association()
+    started = submit(client, "/letters/new", start="template", addressee="Fable")
+    path = f"/campaigns/{started.location.split('/')[2]}/edit"
+    response = submit(client, path, title_en="", title_ja="", addressee_en="Fable", order_rule="gojuon")
     assert response.status_code == 422
     text = text_of(page(response.text))
     assert not re.search(r"\btitle", text)

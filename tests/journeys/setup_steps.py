@@ -14,7 +14,6 @@ from portal.drafting.wizard import examples
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.rehearsal import scenario
-from portal.rehearsal.inputs import load_example_association
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum import evaluation
 from tests.browser.site import Site
@@ -25,18 +24,6 @@ LEGAL = frozenset({Role.signatory, Role.manager, Role.contributor})
 NAME, EMAIL = "髙橋 直子", "naoko@takahashi-eizo.example"
 STAFF_EMAIL, OFFICER_EMAIL = "sakura@alliance.example", "makoto@alliance.example"
 COLLEAGUE_EMAIL = "kaede@alliance.example"
-
-
-def create_association() -> None:
-    example = load_example_association()["association"]
-    db.run(
-        members.set_association,
-        system_actor(datetime.now(UTC)),
-        names=example["names"],
-        code=example["code"],
-        address=example["address"],
-        contact=example["contact"],
-    )
 
 
 def create_staff() -> Actor:

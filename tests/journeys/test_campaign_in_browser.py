@@ -178,15 +178,19 @@ def invite_signatory(sakura: Person, naoko: Person) -> None:
 
 
 def create_campaign_and_invite_member(sakura: Person) -> None:
-    sakura.opens("/campaigns/new")
+    sakura.opens("/letters/new")
+    sakura.chooses("Use a template")
+    sakura.fills("Recipient", "Example Motion Labs, Inc.")
+    sakura.chooses("Collect works lists")
+    sakura.clicks("Continue")
+    campaign = re.search(r"/campaigns/\w+", sakura.page.url)[0]
+    sakura.opens(f"{campaign}/edit")
     sakura.fills("Title (English)", "Fable Video 2: use of members' works")
     sakura.fills("Title (Japanese)", "「Fable Video 2」における会員著作物の利用について")
     sakura.fills("Summary (English)", "A service returns clips that show our members' characters.")
-    sakura.fills("Organisation or person", "Example Motion Labs, Inc.")
     sakura.fills("Postal address (optional)", "100 Invention Way\nSample City, CA 90000")
-    sakura.chooses("Collect works lists")
     sakura.clicks("Save")
-    sakura.sees("Saved. Next, invite members to take part.")
+    sakura.opens(f"{campaign}/invite")
     sakura.chooses("Takahashi Eizo Inc.", begins=True)
     sakura.clicks("Invite selected members")
     sakura.sees("1 member invited to take part.", "Takahashi Eizo Inc.")

@@ -126,10 +126,12 @@ def add_member(staff: User, email: str) -> User:
 
 def start_campaign(staff: User) -> str:
     """Create a campaign, ask every member to take part, and return its path."""
-    staff.open_page("/campaigns/new").submit_form(
-        title_en="Fable Video 2", addressee_en="Example Labs, Inc.", collects_works="y"
+    staff.open_page("/letters/new").submit_form(
+        start="template", addressee="Example Labs, Inc.", collects_works="y"
     )
     campaign = re.match(r"/campaigns/\w+", staff.path)[0]
+    staff.open_page(f"{campaign}/edit").submit_form(title_en="Fable Video 2")
+    staff.open_page(f"{campaign}/invite")
     inputs = page(staff.response.text).iter("input")
     staff.submit_form(members=[box.get("value") for box in inputs if box.get("name") == "members"])
     return campaign

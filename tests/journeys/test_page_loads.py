@@ -5,6 +5,7 @@ Opening a page counts as one load, and so does submitting a form and receiving t
 
 import csv
 import io
+import re
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -213,13 +214,18 @@ def import_members_and_invite_users(sakura: Person, rows: list[dict[str, str]], 
 
 
 def create_campaign_and_invite_all(sakura: Person) -> None:
-    sakura.opens("/campaigns/new")
+    sakura.opens("/letters/new")
+    sakura.chooses("Use a template")
+    sakura.fills("Recipient", "Example Motion Labs, Inc.")
+    sakura.chooses("Collect works lists")
+    sakura.clicks("Continue")
+    campaign = re.search(r"/campaigns/\w+", sakura.page.url)[0]
+    sakura.opens(f"{campaign}/edit")
     sakura.fills("Title (English)", "Fable Video 2: use of members' works")
     sakura.fills("Title (Japanese)", "「Fable Video 2」における会員著作物の利用について")
-    sakura.fills("Organisation or person", "Example Motion Labs, Inc.")
     sakura.fills("Postal address (optional)", "100 Invention Way\nSample City, CA 90000")
-    sakura.chooses("Collect works lists")
     sakura.clicks("Save")
+    sakura.opens(f"{campaign}/invite")
     boxes = sakura.page.locator("main input[type=checkbox]")
     assert boxes.count() == 36
     for box in boxes.all():

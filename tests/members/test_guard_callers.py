@@ -11,7 +11,7 @@ from portal.core.errors import Forbidden, NotFound, StepUpRequiredError
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.mfa import service as mfa
-from portal.members.invitations import bulk, contacts, signers
+from portal.members.invitations import contacts, signers
 from portal.members.people import access
 from portal.members.service import MemberRow, add_seat, create_member
 from portal.members.setup.settings import change_assurance
@@ -49,7 +49,6 @@ def test_giving_or_ending_access_at_strict_assurance_needs_step_up(database):
     staff = replace(scenario.staff, proof=None)
     calls = list_calls(scenario, staff) | {
         "invite contacts": partial(db.run, contacts.invite_contacts, staff),
-        "invite many": partial(db.run, bulk.invite_many, staff, lines=[], roles=[Role.signatory], shown=""),
         "lower the assurance": partial(db.run, change_assurance, staff, level=Assurance.standard),
     }
     assert find_unrefused(calls, StepUpRequiredError, "") == {}

@@ -168,3 +168,54 @@ def test_long_footer_below_a_short_list_is_skipped():
 )
 def test_form_of_address_is_removed_from_a_full_name(typed, name):
     assert read(f"Otter Press, {typed}, ida@otter.example")[1][0][1] == name
+
+
+@pytest.mark.parametrize("as_file", [False, True])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "Guests,,\nOrganisation,Full name,Work email\nOtter Press,Ida Voss,ida@otter.example",
+        "Address,Surname,Forename,Company,Email\n4 Quay Road,Voss,Ida,Otter Press,ida@otter.example",
+        "Name,Surname,Member,Email\nIda,Voss,Otter Press,ida@otter.example",
+        "Title,Name,Company,Email\nDr.,Ida Voss,Otter Press,MAILTO:ida@otter.example",
+        "会社名,氏名,メール\nOtter Press,Ida\u200b Voss,ｉｄａ＠ｏｔｔｅｒ．example",
+        "Otter Press\tIda Voss (ida@otter.example);",
+        'Otter Press\tida@otter.example\t"Ida\nVoss"',
+        "Otter Press，ida@otter.example，Ida Voss",
+        "Otter Press ida@otter.example Ida Voss",
+        "1\tOtter Press\tIda Voss\tida@otter.example",
+    ],
+)
+def test_common_layouts_are_read_without_notice(text, as_file):
+    parsed, rows = read(text.encode() if as_file else text)
+    assert (rows, parsed.problems, parsed.report.notices) == ([IDA], (), ())
+
+
+@pytest.mark.parametrize("first", ["Hoshi,Io Park,", "Hoshi,Io Park,io.hoshi.example"])
+def test_first_line_without_an_email_address_is_an_error(first):
+    report = read_signer_table(f"{first}\n{','.join(IDA)}").report
+    assert (report.imported, report.failed) == (1, 1)
+
+
+@pytest.mark.parametrize(
+    ("header", "code"), [("Kunde,Name,Email", "guessed-column"), ("Kunde,Navn,Epost", "unknown-header")]
+)
+def test_unknown_headings_give_a_notice(header, code):
+    parsed, rows = read(f"{header}\n{','.join(IDA)}")
+    assert (rows[-1], [notice.code for notice in parsed.report.notices]) == (IDA, [code])
+
+
+def test_quoted_commas_survive_the_conversion_to_text():
+    text = read_signer_table(b'company,name,email\n"Kent, Park, Roy",Noa Kent,noa@tsuki.example').text
+    assert read(text)[1] == [("Kent, Park, Roy", "Noa Kent", "noa@tsuki.example")]
+
+
+def test_second_table_uses_its_own_headings():
+    first = "Company,Email,Name\nHoshi,io@hoshi.example,Io"
+    assert read(f"{first}\n\nName,Company,Email\nIda Voss,Otter Press,ida@otter.example")[1][-1] == IDA
+
+
+def test_ditto_marks_repeat_and_error_values_are_rejected():
+    parsed, _ = read("〃\tAi\ta@b.example\nTsuki\t#REF!\tb@b.example\n同上\tNoa\tc@b.example")
+    assert [(signer.company, signer.name) for signer in parsed.signers] == [("Tsuki", "Noa")]
+    assert len(parsed.problems) == 2

@@ -203,7 +203,7 @@ def infer_stage(stage: str, news: list[str]) -> str:
 
 
 _OUT_OF_SCOPE_PATHS = re.compile(
-    r"^/(account|api|association|settings|members|people|clauses|help|log|inbox|mail|verify|sign-in|campaigns/new)"
+    r"^/(account|api|association|settings|members|people|clauses|help|log|inbox|mail|verify|sign-in)"
     r"|^/(calendar|work/|work$|static)|/brief|/heard"
 )
 _OUT_OF_SCOPE_LABELS = re.compile(r"^(New letter|Send your first|Sign in|Upload edited Word|Export data)")

@@ -18,6 +18,7 @@ from portal.web.submissions import guard, service
 from portal.web.submissions.models import FormSubmission
 from tests.application.small_app import client_with_new_seat
 from tests.conftest import ROOT
+from tests.support.association import create_association
 from tests.support.scenarios.evidence_files import scenario
 from tests.support.tiers import PATIENCE
 
@@ -25,8 +26,8 @@ pytestmark = pytest.mark.both_databases
 
 __all__ = ["scenario"]
 
-NEW = "/campaigns/new"
-CAMPAIGN = {"title_en": "Second case", "addressee_en": "Other Labs", "order_rule": "gojuon"}
+NEW = "/letters/new"
+CAMPAIGN = {"start": "template", "addressee": "Other Labs"}
 WITHOUT_REDIRECT = {
     "api.tokens": "calls set_result_page",
     "api.webhook": "calls set_result_page",
@@ -47,6 +48,7 @@ WITHOUT_REDIRECT = {
 
 @pytest.fixture
 def client(app, scenario):
+    create_association()
     return client_with_new_seat(app, scenario.staff)
 
 
@@ -65,7 +67,7 @@ def test_repeated_form_creates_nothing_and_leads_to_the_same_page(client, scenar
     first, second = client.post(NEW, data=form), client.post(NEW, data=form)
     assert count(scenario, "campaign") == before + 1
     assert (second.status_code, second.location) == (303, first.location)
-    assert "already been submitted" in client.get(second.location).text
+    assert "already been submitted" in client.get(second.location, follow_redirects=True).text
 
 
 def test_concurrent_submissions_of_one_form_create_one_campaign(client, scenario, monkeypatch):
@@ -84,7 +86,7 @@ def test_concurrent_submissions_of_one_form_create_one_campaign(client, scenario
 def test_changed_input_or_new_or_missing_form_id_is_not_a_duplicate(client, scenario):
     form, before = open_form(client, **CAMPAIGN), count(scenario, "campaign")
     without_id = {name: value for name, value in form.items() if name != "form_id"}
-    for data in (form, {**form, "title_en": "Third"}, open_form(client, **CAMPAIGN), without_id, without_id):
+    for data in (form, {**form, "addressee": "Third"}, open_form(client, **CAMPAIGN), without_id, without_id):
         client.post(NEW, data=data)
     assert count(scenario, "campaign") == before + 5
 
@@ -136,10 +138,11 @@ def test_repetition_creates_nothing_if_the_result_page_was_not_stored(client, sc
 @pytest.mark.variation
 def test_expired_submissions_are_deleted(client, scenario):
     client.post(NEW, data=open_form(client, **CAMPAIGN))
+    rows_per_form = count(scenario, "form_submission")
     expire = sa.update(FormSubmission).values(at=datetime.now(UTC) - service.RETENTION)
     db.run(lambda s, _a: s.execute(expire), scenario.staff)
     client.post(NEW, data=open_form(client, **CAMPAIGN))
-    assert count(scenario, "form_submission") == 1
+    assert count(scenario, "form_submission") == rows_per_form > 0
 
 
 def test_every_creating_form_has_duplicate_submission_guard(app):

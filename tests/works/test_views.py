@@ -110,27 +110,7 @@ def test_member_can_upload_preview_fix_and_submit_works_list(app, scenario):
     assert submission.digest in form  # the page showed the digest to be signed
 
 
-def test_bulk_accept_applies_to_all_selected_lists_or_none(app, scenario):
-    """It is atomic so that a submission that was replaced in the meantime is reviewed first."""
-    staff, home = client_with_new_seat(app, scenario.staff), f"/campaigns/{scenario.campaign_id}/works"
-    submission_ids = []
-    for act, work in ((scenario.one, MIST), (scenario.other, ROCKET)):
-        scenario.fill(act, work)
-        submission_ids.append(scenario.submit(act).id)
-    assert "Accept selected" not in staff.get(home).text, "only released clients accept lists"
-    accept_url = f"{home}/accept"
-    assert submit(staff, accept_url, on=home, submission=[submission_ids[0], "0" * 32]).status_code == 404
-    assert "Accepted</span>" not in staff.get(home).text
-    assert submit(staff, accept_url, on=home, submission=submission_ids).status_code == 303
-    html = staff.get(home).text
-    assert "2 works lists accepted." in html
-    assert html.count("Accepted</span>") == 2
-    assert 'name="submission"' not in html
-    assert submit(staff, accept_url, on=home).status_code == 303
-    assert "Select at least one list." in staff.get(home).text
-
-
-def test_staff_can_return_and_accept_submission_from_review_page(app, scenario):
+def test_staff_can_return_submission_from_review_page(app, scenario):
     client, staff = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
     home = f"/campaigns/{scenario.campaign_id}/works"
     review = f"{home}/members/{scenario.one.member_id}"
@@ -150,14 +130,15 @@ def test_staff_can_return_and_accept_submission_from_review_page(app, scenario):
     assert "The year?" in page_text(client.get(home))
     scenario.fill(scenario.one, MIST, ROCKET)
     latest = scenario.submit(scenario.one)
-    assert submit(staff, f"{review}/accept", on=review, submission=submission.id).status_code == 409
-    assert submit(staff, f"{review}/accept", on=review, submission=latest.id).status_code == 303
+    assert (
+        submit(staff, f"{review}/return", on=review, submission=submission.id, reason="Old").status_code
+        == 409
+    )
     text = page_text(staff.get(review))
-    assert "Accepted" in text
     assert "Submission 1, 1 work" in text
     assert ROCKET.title not in page_text(staff.get(f"{review}?submission={submission.id}"))
     assert staff.get(f"{review}?submission={'0' * 32}").status_code == 404
-    assert submit(client, f"{review}/accept", on=home, submission=latest.id).status_code == 403
+    assert submit(client, f"{review}/return", on=home, submission=latest.id).status_code == 403
 
 
 @pytest.mark.variation

@@ -1,31 +1,22 @@
-"""The URL of the former campaign board, and the CSV exports of the companies and their answers."""
+"""The CSV exports of the companies and their answers."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 
-from flask import request, url_for
+from flask import request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.campaigns import service as campaigns
 from portal.core.permissions import Permission
 from portal.dashboard import exports, filters, progress
 from portal.dashboard.company_table import get_table_status, load_all_companies
 from portal.dashboard.views.base import bp
-from portal.dashboard.views.status import redirect_with_query
 from portal.web.access import route
 from portal.web.components.table_view import get_table_listing
 from portal.web.context import current_actor, current_language
 from portal.web.jinja.filters import get_date_style
 from portal.web.responses import make_download_response
-
-
-@route(bp, "/campaigns/<campaign_id>/board", Permission.board_read)
-def board(campaign_id: str) -> ResponseReturnValue:
-    """Redirect to Status, which has replaced the board."""
-    db.read(campaigns.get_campaign, current_actor(), campaign_id)
-    return redirect_with_query(url_for("desk.status", campaign_id=campaign_id))
 
 
 @route(bp, "/campaigns/<campaign_id>/board.csv", Permission.board_read)

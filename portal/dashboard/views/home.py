@@ -17,7 +17,6 @@ from portal.correspondence.views.base import get_association_date
 from portal.dashboard import charts, exports, getting_started, ical, letter_list, stats, todo
 from portal.dashboard.member_letters import list_member_letters
 from portal.dashboard.views.base import bp
-from portal.dashboard.views.tabs import redirect_to_member_page
 from portal.letters import service as letters
 from portal.letters.views.letters import VerifyForm
 from portal.members import service as members
@@ -100,12 +99,6 @@ def _render_letters(act: Actor) -> str:
         elsewhere=db.read(todo.list_general_todos, act),
         invitations=db.read(todo.list_invitation_todos, act),
     )
-
-
-@route(bp, "/campaigns/<campaign_id>/steps", Permission.steps_read)
-def campaign(campaign_id: str) -> ResponseReturnValue:
-    """Redirect from the former checklist to the company's page for the case."""
-    return redirect_to_member_page(campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/tables", Permission.board_read, methods=("POST",))

@@ -198,7 +198,7 @@ def status(campaign_id: str) -> ResponseReturnValue:
     act = current_actor()
     campaign_status = db.read(progress.get_campaign_status, act, campaign_id, with_asked=False)
     if campaign_status.round is not None and campaign_status.circulation is None:
-        return redirect_with_query(url_for("signoffs.show", round_id=campaign_status.round.id))
+        return _redirect_with_query(url_for("signoffs.show", round_id=campaign_status.round.id))
     return _render(act, db.read(get_status_page, act, campaign_status, get_association_date()))
 
 
@@ -219,7 +219,7 @@ def render_round_page(
     return render_round_status(act, round_id, problems, action), 409 if problems else 200
 
 
-def redirect_with_query(path: str) -> ResponseReturnValue:
+def _redirect_with_query(path: str) -> ResponseReturnValue:
     """Redirect to *path* with the request's query string, which holds the table's filters."""
     return redirect(path + request.full_path.removeprefix(request.path).rstrip("?"), 303)
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import wraps
-from typing import Final
 
 from flask import request
 from flask.typing import ResponseReturnValue
@@ -35,7 +34,6 @@ from portal.web.form_errors import to_form_errors
 from portal.web.mail_notices import describe_sending
 from portal.web.responses import flash_and_redirect
 
-_BOARD_PARAMS: Final = ("q", "state", "category", "vote", "sort", "order")
 """The board's filter and sort parameters, preserved when redirecting back to it."""
 
 
@@ -127,7 +125,7 @@ def tighten(round_id: str) -> ResponseReturnValue:
 def remind(round_id: str) -> ResponseReturnValue:
     """Remind the selected members or, if ``all`` is posted, every member that has not answered."""
     act, selected = current_actor(), request.form.getlist("member")
-    view = db.read(service.get_round, act, round_id=round_id)
+    db.read(service.get_round, act, round_id=round_id)  # 404 for an unknown round.
     if not selected and not request.form.get("all"):
         message: LazyMessage = msg("Select at least one member to remind.")
     else:
@@ -138,9 +136,6 @@ def remind(round_id: str) -> ResponseReturnValue:
         message = _summarize_reminders(result)
         if text and not result.sent:
             raise Conflict(message)  # Status then keeps the text.
-    if request.form.get("back") == "board":
-        board_params = {name: request.args[name] for name in _BOARD_PARAMS if name in request.args}
-        return flash_and_redirect(message, "desk.board", campaign_id=view.campaign_id, **board_params)
     return flash_and_redirect(message, "signoffs.show", round_id=round_id)
 
 

@@ -42,7 +42,7 @@ def _find_current_stage(campaign_id: str) -> Stage | None:
     return db.read(find_current_stage, current_actor(), campaign_id)
 
 
-def redirect_to_member_page(campaign_id: str) -> ResponseReturnValue:
+def _redirect_to_member_page(campaign_id: str) -> ResponseReturnValue:
     """Redirect to the company's current letter or its comments, or to the case if it has no letter."""
     if (stage := _find_current_stage(campaign_id)) is None:
         return redirect(url_for("campaigns.show", campaign_id=campaign_id), 303)
@@ -59,7 +59,7 @@ def letter(campaign_id: str) -> ResponseReturnValue:
     """
     act = current_actor()
     if not act.is_staff:
-        return redirect_to_member_page(campaign_id)
+        return _redirect_to_member_page(campaign_id)
     letters = db.read(drafting.list_letters, act, campaign_id=campaign_id)
     letters = tuple(view for view in letters if not view.supplements)
     if not letters and act.may(Permission.letter_create) and db.fetch(has_saved_answers, campaign_id):

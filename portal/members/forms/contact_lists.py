@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import Final, Generic, Protocol, TypeVar
 
@@ -48,17 +48,6 @@ T = TypeVar("T", bound=_Parsed)
 
 
 @dataclass(frozen=True)
-class RepeatedFields:
-    """Hidden fields for the preview macros. Unlike in a dict, a name may occur several times."""
-
-    pairs: Sequence[tuple[str, str]]
-
-    def items(self) -> Sequence[tuple[str, str]]:
-        """Return the names and values."""
-        return self.pairs
-
-
-@dataclass(frozen=True)
 class SubmittedList(Generic[T]):
     """A list as read in this request.
 
@@ -83,13 +72,6 @@ class SubmittedList(Generic[T]):
         if self.file is not None:
             fields["table"] = base64.urlsafe_b64encode(self.file).decode()
         return fields
-
-    def to_hidden_fields(self, *prefixes: str) -> RepeatedFields:
-        """Return the list, and the submitted fields whose names start with *prefixes*, as hidden fields."""
-        others = [
-            (name, value) for name, value in request.form.items(multi=True) if name.startswith(prefixes)
-        ]
-        return RepeatedFields([*self.hidden_fields.items(), ("lines", self.text), *others])
 
 
 def read_submitted_list(

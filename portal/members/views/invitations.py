@@ -1,8 +1,6 @@
-"""Pages for following up on invitations and for inviting in bulk."""
+"""Pages for following up on invitations."""
 
 from __future__ import annotations
-
-from dataclasses import replace
 
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
@@ -12,19 +10,15 @@ from portal.core.errors import (
     Conflict,
     FieldError,
     Forbidden,
-    PortalError,
     RateLimitExceeded,
     StepUpRequiredError,
     ValidationError,
 )
-from portal.core.i18n.messages import msg, msg_plural
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.lib.contacts.reader import count_failures
-from portal.lib.spreadsheets.table import ReadError
 from portal.members import service as members
-from portal.members.forms.contact_lists import SubmittedList, read_submitted_list
-from portal.members.forms.registry import InvitationEmailForm, InviteManyForm, InviteReferredForm
-from portal.members.views.base import bp, get_default_mail_language, get_seats_endpoint, redirect_to_seats
+from portal.members.forms.registry import InvitationEmailForm, InviteReferredForm
+from portal.members.views.base import bp, get_seats_endpoint, redirect_to_seats
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_errors import collect_form_errors
@@ -129,75 +123,3 @@ def address(invitation_id: str) -> ResponseReturnValue:
             return flash_and_redirect(message, "members.sent", invitation_id=view.id)
     page = render_template("members/address.html", form=form, invitation=invitation, problems=form.problems)
     return page, form.status_code
-
-
-@route(bp, "/members/invitations", Permission.member_import, methods=["GET", "POST"])
-def invite_many() -> ResponseReturnValue:
-    """Preview and send bulk invitations from pasted text or a file."""
-    form = InviteManyForm(
-        roles=["viewer", "contributor", "signatory", "manager"], language=get_default_mail_language()
-    )
-    form.roles.set_choices(staff=False)
-    plan: members.InvitationPlan | None = None
-    submitted: SubmittedList[members.ParsedInvitations] | None = None
-    problems: tuple[FieldError, ...] = ()
-    if form.validate_on_submit():
-        try:
-            submitted = read_submitted_list(
-                form.lines.data or "", members.INVITATIONS_SCHEMA, members.read_invitation_table
-            )
-        except ReadError as error:
-            problems = (FieldError("file" if form.file.data else "lines", error.sentence),)
-    preview = None
-    if submitted is not None:
-        form.lines.data, lines = submitted.text, submitted.parsed.lines
-        problems, preview = (*submitted.problems, *submitted.parsed.problems), submitted.preview
-        confirmation = None if submitted.needs_new_preview else request.form.get("confirm")
-        try:
-            if lines and not problems and confirmation:
-                return _send_many(form, lines, only_valid=confirmation == "right")
-        except PortalError as error:
-            problems = collect_form_errors(form, error)
-        if lines:
-            plan = _build_plan(form, lines)
-            form.bind_to(members.BULK_INVITE_BINDING, plan.digest)
-            preview = replace(
-                preview, report=count_failures(preview.report, len(lines) - len(plan.valid_lines))
-            )
-    page = render_template(
-        "members/invite_many.html",
-        form=form,
-        plan=plan,
-        problems=problems,
-        role_labels=members.ROLE_LABELS,
-        submitted=submitted,
-        preview=preview,
-    )
-    return page, 422 if form.errors or problems else 200
-
-
-def _build_plan(form: InviteManyForm, lines: tuple[members.InvitationLine, ...]) -> members.InvitationPlan:
-    return db.read(
-        members.plan_invitations,
-        current_actor(),
-        lines=lines,
-        roles=form.roles.roles,
-        language=form.language.data,
-    )
-
-
-def _send_many(
-    form: InviteManyForm, lines: tuple[members.InvitationLine, ...], *, only_valid: bool
-) -> ResponseReturnValue:
-    shown = request.form.get("shown", "")
-    sent = db.run(
-        members.invite_many,
-        form.bind_to(members.BULK_INVITE_BINDING, shown).verify_step_up(),
-        lines=lines,
-        roles=form.roles.roles,
-        language=form.language.data,
-        shown=shown,
-        only_right=only_valid,
-    )
-    message = describe_sending(msg_plural("%(n)s invitation sent.", "%(n)s invitations sent.", len(sent)))
-    return flash_and_redirect(message, "members.index")

@@ -45,27 +45,6 @@ def accept_submission(
     return to_submission_view(submission, row.state)
 
 
-def accept_submissions(
-    session: Session, act: Actor, *, campaign_id: str, submission_ids: Iterable[str]
-) -> int:
-    """Accept all these submissions, or none if any can no longer be accepted. Return their number."""
-    require_permission(act, Permission.works_accept)
-    submissions = [session.get(Submission, submission_id) for submission_id in set(submission_ids)]
-    in_campaign = [
-        submission
-        for submission in submissions
-        if submission is not None and submission.campaign_id == campaign_id
-    ]
-    if len(in_campaign) < len(submissions):
-        raise NotFound
-    # Lock in a consistent order to avoid deadlocks.
-    for submission in sorted(in_campaign, key=lambda submission: submission.member_id):
-        accept_submission(
-            session, act, campaign_id=campaign_id, member_id=submission.member_id, submission_id=submission.id
-        )
-    return len(in_campaign)
-
-
 def save_work_remark(
     session: Session,
     act: Actor,

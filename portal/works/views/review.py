@@ -1,4 +1,4 @@
-"""Pages for reviewing, accepting and returning submissions."""
+"""Pages for reviewing and returning submissions."""
 
 from __future__ import annotations
 
@@ -8,11 +8,10 @@ from flask import request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.campaigns import service as campaigns
 from portal.campaigns.signing_rounds import can_list_reach_letter, list_shortenable_round_ids
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, NotFound, ValidationError
-from portal.core.i18n.messages import msg, msg_plural
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.web.access import route
@@ -31,7 +30,7 @@ UNDER_REVIEW: Final = frozenset({service.ListState.submitted, service.ListState.
 
 @route(bp, "/campaigns/<campaign_id>/works/members/<member_id>", Permission.works_read)
 def staff(campaign_id: str, member_id: str) -> ResponseReturnValue:
-    """Show a member's submissions, for staff to accept or return and for that member to view."""
+    """Show a member's submissions, for staff to review or return and for that member to view."""
     return _render_review(campaign_id, member_id, ReturnListForm())
 
 
@@ -163,35 +162,6 @@ def remark(campaign_id: str, member_id: str, submission_id: str, number: int) ->
             msg("Review note saved. The member will see it when you return the list."), ".staff", **scope
         )
     return flash_and_redirect(msg("Review note removed."), ".staff", **scope)
-
-
-@route(
-    bp,
-    "/campaigns/<campaign_id>/works/members/<member_id>/accept",
-    Permission.works_accept,
-    methods=("POST",),
-)
-def accept(campaign_id: str, member_id: str) -> ResponseReturnValue:
-    """Accept the submission that the reviewer saw."""
-    scope = {"campaign_id": campaign_id, "member_id": member_id}
-    db.run(
-        service.accept_submission, current_actor(), **scope, submission_id=request.form.get("submission", "")
-    )
-    return flash_and_redirect(msg("Works list accepted."), ".staff", **scope)
-
-
-@route(bp, "/campaigns/<campaign_id>/works/accept", Permission.works_accept, methods=("POST",))
-def accept_several(campaign_id: str) -> ResponseReturnValue:
-    """Accept the selected submissions, in the versions that the reviewer saw."""
-    db.read(campaigns.get_campaign, current_actor(), campaign_id)
-    selected_ids = request.form.getlist("submission")
-    count = db.run(
-        service.accept_submissions, current_actor(), campaign_id=campaign_id, submission_ids=selected_ids
-    )
-    message = msg_plural("%(n)s works list accepted.", "%(n)s works lists accepted.", count)
-    return flash_and_redirect(
-        message if count else msg("Select at least one list."), ".show", campaign_id=campaign_id
-    )
 
 
 @route(

@@ -30,7 +30,7 @@ def play_scenes(
         sign_in.show_account(director)
         campaigns.show_invalid_uploads(director)
         errors.submit_empty_forms(director, reachable)
-        invitations.show_bulk_invitation(director)
+        invitations.show_contacts_to_invite(director)
         invitations.show_invitation_states(director)
         invitations.show_existing_user_invitation(director)
         people.show_authority_claim(director)

@@ -10,8 +10,8 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.drafting import read_confirmations, working_copy
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
 from portal.drafting.wizard import examples
@@ -274,7 +274,6 @@ def show_reservation(director: Director) -> None:
     ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
     revision = db.read(drafting.get_revision, act, revision_id=ballot.round.revision_id)
     section = next(iter(revision.document.sections.values()))[0].id
-    db.run(read_confirmations.confirm_read, act, revision_id=ballot.round.revision_id)
     db.run(
         signoffs.submit_signoff,
         act,

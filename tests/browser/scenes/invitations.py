@@ -15,11 +15,6 @@ from portal.members.invitations.revocation import message_key
 from tests.browser.scenes.director import FORMS_WITH_REQUIRED_FIELDS, Director, check_navigation, send, staff
 from tests.browser.walk import Walker
 
-BULK_LINES = """takahashi, one@takahashi-eizo.example, 一ノ瀬 光
-nobody, somebody@elsewhere.example, 無名 志
-takahashi, not an address
-"""
-
 
 def show_invitation(director: Director) -> None:
     """Show an invitation's page, its validation errors, and the page for an invalid link."""
@@ -171,16 +166,6 @@ def show_existing_user_invitation(director: Director) -> None:
     director.run_as("taku", lambda walker: walker.visit("/seats"))
 
 
-def show_bulk_invitation(director: Director) -> None:
-    """Show the preview of a bulk invitation, with valid and invalid lines."""
-
-    def scene(walker: Walker) -> None:
-        walker.visit("/members/invite?all=1")
-        for lines in (BULK_LINES.splitlines()[0], BULK_LINES):
-            walker.page.goto(walker.site.url + "/members/invitations")
-            walker.page.fill("#lines", lines)
-            form = walker.page.locator("main form").filter(has=walker.page.locator("#lines"))
-            button = form.locator("button[type=submit]").last
-            check_navigation(walker, button.click, f"/members/invitations {len(lines.splitlines())} lines")
-
-    director.run_as("sakura", scene)
+def show_contacts_to_invite(director: Director) -> None:
+    """Show the contacts that Invite all would email."""
+    director.run_as("sakura", lambda walker: walker.visit("/members/invite?all=1"))

@@ -4,6 +4,7 @@ from datetime import timedelta
 
 import lxml.html
 import pytest
+from werkzeug.datastructures import MultiDict
 
 from portal import db
 from portal.core.actor import system_actor
@@ -261,8 +262,11 @@ def test_withdrawal_ends_the_vote_on_a_supplement(issued, is_carried):
 
 @pytest.mark.integration
 def test_supplement_asks_the_known_signer_of_a_company_that_never_answered(issued):
-    staff, issue_path = client_of(issued.app, issued.scenario.staff), f"/issues/{issued.issue.id}"
-    review = submit(staff, f"{issue_path}/joining", on=f"{issue_path}/supplements").location
+    staff, signers = client_of(issued.app, issued.scenario.staff), f"/drafts/{issued.issue.letter_id}/signers"
+    form = next(
+        form for form in lxml.html.fromstring(staff.get(signers).text).forms if "lines" in form.inputs
+    )
+    review = staff.post(signers, data=MultiDict([*form.form_values(), ("continue", "1")])).location
     form = next(form for form in lxml.html.fromstring(staff.get(review).text).forms if "seen" in form.inputs)
     before = list_recipients("signoffs/request")
     assert staff.post(review, data={**dict(form.form_values()), "send": "1"}).status_code == 303

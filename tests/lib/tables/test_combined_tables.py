@@ -10,10 +10,9 @@ from portal.lib.spreadsheets.table import ReadError, ReadOptions
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.reader import read_table
 from portal.lib.tables.values.numbers import expand_exponent, parse_share
-from portal.members.invitations.bulk_parser import INVITATIONS_SCHEMA
 from portal.members.registry.cells import parse_row
 from portal.members.registry.columns import MEMBERS_SCHEMA
-from portal.sending.signers import read_signer_table
+from portal.sending.signers import SIGNERS_SCHEMA, read_signer_table
 from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.formats.error_report import write_error_report
 from portal.works.formats.spreadsheet import RowProblem
@@ -31,7 +30,7 @@ def select(sheet):
         (WORKS_SCHEMA, "題名,棚\nTitle,上\n灯,下", [2, 3]),
         (WORKS_SCHEMA, "題名,種別\nTitle,film\n灯,book", [2, 3]),
         (MEMBERS_SCHEMA, "会社名,支部\nCompany name,Branch\n株式会社白樺,東", [3]),
-        (INVITATIONS_SCHEMA, "Firma,E-Mail-Adresse\nCompany,Email\nOtter,i@o.example", [3]),
+        (SIGNERS_SCHEMA, "Firma,E-Mail-Adresse\nCompany,Email\nOtter,i@o.example", [3]),
     ],
 )
 def test_header_in_a_second_language_is_not_a_row(schema, text, lines):

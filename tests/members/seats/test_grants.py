@@ -104,27 +104,6 @@ def test_invitation_binding_ignores_address_case_and_role_order(mizuki):
     assert step_up_binding_with_input("x", ["a", "b"]) != step_up_binding_with_input("x", ["a"], ["b"])
 
 
-def test_bulk_invitation_requires_step_up_bound_to_preview(mizuki):
-    act = make_actor(Role.case_manager, person_id=make_person("staff@alliance.example").id, at=AT)
-    lines, _ = members.read_invitation_lines(f"mizuki, {AYA}, Aya\nmizuki, {NEXT}, Next")
-    arguments = {"lines": lines, "roles": [Role.viewer], "language": "en"}
-    plan = db.read(members.plan_invitations, act, **arguments)
-    binding, arguments = (
-        step_up_binding(members.BULK_INVITE_BINDING, plan.digest),
-        {**arguments, "shown": plan.digest},
-    )
-    assert_step_up_required(
-        members.invite_many,
-        act,
-        None,
-        proof(binding, at=EXPIRED_AT),
-        proof(step_up_binding(members.BULK_INVITE_BINDING, "another")),
-        proof(get_invitation_binding(mizuki.id, AYA, [Role.viewer])),
-        **arguments,
-    )
-    assert len(db.run(members.invite_many, with_proof(act, proof(binding)), **arguments)) == 2
-
-
 def test_correcting_invitation_requires_step_up_bound_to_new_address(mizuki):
     act = manager_of(mizuki)
     invitation = invite(mizuki, roles=[Role.viewer])
@@ -321,10 +300,3 @@ def test_address_correction_and_referral_pages_prompt_for_step_up(manager, path,
     assert re.search(r"<details class=.ask ask-primary. open", html) or path == "address"
     manager.post(f"{invitation_path}/{path}", page=page, **arguments, **code())
     assert NEXT in [row.email for row in _invitations()]
-
-
-def test_bulk_invitation_takes_a_signers_job_title_as_the_basis_of_authority(mizuki):
-    act = make_actor(Role.case_manager, at=AT)
-    lines, _ = members.read_invitation_lines(f"Member,Email,Title\nmizuki,{AYA},CEO\nmizuki,{NEXT},")
-    plan = db.read(members.plan_invitations, act, lines=lines, roles=[Role.signatory])
-    assert [(row.authority, bool(row.problems)) for row in plan.rows] == [("CEO", False), ("", True)]

@@ -65,8 +65,7 @@ def test_each_settings_page_changes_only_its_own_settings(browser):
 
 @pytest.mark.variation
 def test_invitations_default_to_association_language(browser):
-    for path in (f"/members/{make_member().id}/invite", "/members/invitations"):
-        assert '<option selected value="en">' in browser.get(path)
+    assert '<option selected value="en">' in browser.get(f"/members/{make_member().id}/invite")
 
 
 @pytest.mark.variation

@@ -366,7 +366,7 @@ def test_existing_user_accepts_second_seat_and_must_choose_between_seats(app, st
     assert page.count('name="seat"') == 2
     fresh = Browser(app)
     fresh.sign_in("aya@mizuki.example", PASSWORD)
-    assert fresh.where("/campaigns") == "/seats?next=/campaigns"  # has to choose first
+    assert fresh.where("/members") == "/seats?next=/members"  # has to choose first
     seat = page.split('name="seat" value="')[1].split('"')[0]
     assert fresh.post("/seats", seat=seat, next="/account") == "/account"
     assert "Acting for" in fresh.get("/account") or "として" in fresh.get("/account")
@@ -374,61 +374,6 @@ def test_existing_user_accepts_second_seat_and_must_choose_between_seats(app, st
         fresh.client.post("/seats", data={"csrf_token": fresh.token("/seats"), "seat": "0" * 32}).status_code
         == 404
     )
-
-
-def test_bulk_invitation_page_sends_only_valid_previewed_lines(staff, tmp_path):
-    make_member()
-    valid_line = "mizuki, aya@mizuki.example, 水城 彩, General Counsel"
-    fields = {"roles": ["viewer", "signatory"], "language": "ja"}
-
-    def preview(lines):
-        text = staff.post("/members/invitations", 200, lines=lines, **fields)
-        return text, text.split('name="shown" value="')[1].split('"')[0]
-
-    text, _digest = preview(valid_line)
-    assert "Will be invited" in text
-    assert read_invitation_tokens(tmp_path / "outbox") == []
-    assert "Will be invited" in preview("code,company,email,authority\nA7,mizuki,a@b.example,CEO")[0]
-    mixed = valid_line + "\nmizuki musik publishing, b@b.example,, Director"
-    assert "Possible matches: 水城音楽出版株式会社" in preview("水城音楽, b@b.example,, Director")[0]
-    text, mixed_digest = preview(mixed)
-    assert "” not found." in text
-    assert "Possible matches: 水城音楽出版株式会社" in text
-    assert "line 2" in staff.post(
-        "/members/invitations", 422, lines=mixed, **fields, confirm="yes", shown=mixed_digest
-    )
-    assert "The list has changed since the preview" in staff.post(
-        "/members/invitations", 422, lines=valid_line, **fields, confirm="yes", shown=mixed_digest
-    )
-    assert read_invitation_tokens(tmp_path / "outbox") == []
-    staff.post("/members/invitations", lines=mixed, **fields, confirm="right", shown=mixed_digest)
-    assert len(read_invitation_tokens(tmp_path / "outbox")) == 1
-    text, _ = preview(valid_line)
-    assert "has already been invited" in text
-
-
-@pytest.mark.variation
-def test_uploaded_invitation_file_is_converted_to_editable_lines(staff):
-    make_member()
-    data = {
-        "file": (io.BytesIO("会員,メール\nmizuki,aya@mizuki.example\n".encode("cp932")), "list.csv"),
-        "roles": "viewer",
-        "language": "ja",
-    }
-    data["csrf_token"] = staff.token("/members/invitations")
-    text = staff.client.post("/members/invitations", data=data).get_data(as_text=True)
-    PageValidator(text)
-    assert "Will be invited" in text
-    assert "mizuki\taya@mizuki.example" in text
-    fields = {
-        name: html.unescape(value)
-        for name, value in re.findall(r'name="(import-state|previewed|table)" value="([^"]*)"', text)
-    }
-    fields["lines"] = html.unescape(
-        re.search(r'name="lines"[^>]*>\r?\n?(.*?)</textarea>', text, re.DOTALL)[1]
-    )
-    text = staff.post("/members/invitations", 422, **fields, roles="viewer", language="ja", encoding="utf-8")
-    assert "Will be invited" in text  # The file is read as before if the chosen encoding does not fit.
 
 
 def test_invitee_refers_colleague_and_staff_invite_the_colleague(app, staff, anonymous, tmp_path):
@@ -538,7 +483,6 @@ def test_registry_pages_restrict_managers_auditors_and_anonymous_users(app, staf
         "/members",
         "/members/new",
         "/members/import",
-        "/members/invitations",
         f"/members/{own.id}/edit",
         "/association",
         "/association/edit",
@@ -598,7 +542,6 @@ def test_administrator_edits_association_and_invites_staff(staff):
         "/members",
         "/members/new",
         "/members/import",
-        "/members/invitations",
         "/association",
         "/association/edit",
         "/association/invite",

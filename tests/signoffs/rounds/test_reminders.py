@@ -13,7 +13,6 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.core.permissions import Role
-from portal.drafting import read_confirmations
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.notifications import delivery
@@ -23,6 +22,7 @@ from tests.signoffs.rounds.test_extension import extend, publish_new_revision
 from tests.signoffs.scenario import AT, DEADLINE
 from tests.signoffs.test_emails import MAIL
 from tests.support.queued_mail import list_mail
+from tests.support.read_confirmations import store_read_confirmation
 from tests.support.scenarios.races import run_concurrently
 from tests.support.tiers import PATIENCE
 
@@ -229,7 +229,7 @@ def test_manual_reminders_skip_answered_and_recently_reminded_members(scenario):
     scenario.open()
     scenario.sign(0)
     reader = scenario.signatories[scenario.member_ids[1]]
-    db.run(read_confirmations.confirm_read, reader, revision_id=scenario.round.revision_id)
+    store_read_confirmation(reader, scenario.round.revision_id)
     assert remind(scenario, 1).sent == 1
     result = remind(scenario, 0, 1, at=AT + timedelta(hours=23))
     assert (result.sent, result.answered, result.recent) == (0, 1, 1)  # never twice within a day

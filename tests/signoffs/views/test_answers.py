@@ -17,6 +17,7 @@ from portal.members import service as members
 from portal.signoffs import service as signoffs
 from tests.conftest import make_actor
 from tests.faults.clients import APPROVE, hidden_fields
+from tests.support.read_confirmations import store_read_confirmation
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.voting_site import SIGN, Site, open_vote
 
@@ -81,7 +82,7 @@ def test_signing_page_shows_changes_since_revision_last_read_approved_or_request
     revision_id = (
         db.read(drafting.get_letter, site.scenario.staff, letter_id=site.scenario.letter_id).revisions[-1].id
     )
-    site.post(signatory, f"/revisions/{revision_id}/read", page=f"/revisions/{revision_id}")
+    store_read_confirmation(signatory, revision_id)
     assert "The letter has been revised" not in site.get(signatory, path)
     site.post(site.member(1), path, **SIGN)
     db.run(signoffs.cancel_round, site.scenario.staff, round_id=round_id, reason="A clearer text.")

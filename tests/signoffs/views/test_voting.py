@@ -81,8 +81,7 @@ def test_member_can_read_and_compare_revisions_but_not_edit(site):
     site.get(site.member(0), f"/revisions/{first.id}")
     site.get(site.member(0), f"/drafts/{scenario.letter_id}")
     site.get(scenario.staff, f"/drafts/{scenario.letter_id}")
-    site.post(site.member(0), f"{path}/read", page=path)
-    assert "Revision marked as read." in site.get(site.member(0), path)
+    site.get(site.member(0), path)
     assert site.get(scenario.staff, "/revisions/" + "0" * 32, 404)
     site.get(site.member(0), f"/drafts/{scenario.letter_id}/edit", 403)
 

@@ -31,7 +31,7 @@ from portal.web.components.tables import (
 from portal.works.fields.work import WorkKind, WorkRow
 from tests.application.html_checks import page, text_of
 from tests.application.rows import insert
-from tests.application.small_app import client_with_new_seat, submit
+from tests.application.small_app import client_with_new_seat
 from tests.conftest import make_actor
 from tests.works.sample_lists import make_works_scenario
 
@@ -269,27 +269,6 @@ def test_member_csv_export_honours_selection_and_can_be_reimported(app, staff):
     assert client.get("/members.csv").headers["Content-Disposition"] == 'attachment; filename="members.csv"'
 
 
-def test_selected_members_are_invited_to_campaign(app, staff):
-    create_members()
-    client = client_with_new_seat(app, staff)
-    ids = [item.id for item in db.read(members.list_members, staff)][:2]
-    query = "&".join(f"member={item}" for item in [*ids, "nonsense"])
-    assert "No letters yet." in client.get(f"/campaigns/ask?{query}").text
-    campaign = db.run(
-        campaigns.create_campaign, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
-    )
-    assert "No members selected" in client.get("/campaigns/ask").text
-    assert "2 members selected" in client.get(f"/campaigns/ask?{query}").text
-    response = submit(
-        client, "/campaigns/ask", on=f"/campaigns/ask?{query}", member=ids, campaign=campaign.id
-    )
-    assert response.status_code == 303
-    participants = db.read(lambda s, _a: campaigns.list_participants(s, campaign.id), staff)
-    assert {item.member_id for item in participants} == set(ids)
-    response = submit(client, "/campaigns/ask", on=f"/campaigns/ask?{query}", member=ids, campaign="nonsense")
-    assert response.status_code == 422
-
-
 def test_campaign_board_is_sorted_and_filtered(app, staff):
     create_members()
     campaign = db.run(
@@ -411,7 +390,6 @@ def test_table_pages_render_in_each_language_with_any_query(app, staff, code):
     for url in (
         "/members",
         "/messages",
-        "/campaigns/ask",
         f"/campaigns/{campaign.id}/status",
         f"/campaigns/{campaign.id}/works",
     ):

@@ -1,0 +1,15 @@
+"""Read confirmations as earlier releases stored them. No page creates one any more."""
+
+from portal import db
+from portal.core.actor import Actor
+from portal.drafting.models import ReadConfirmation
+
+
+def store_read_confirmation(act: Actor, revision_id: str) -> None:
+    """Store that the actor confirmed reading the revision for their member."""
+    with db.transaction() as session:
+        session.add(
+            ReadConfirmation(
+                revision_id=revision_id, member_id=act.member_id, person_id=act.person_id, at=act.at
+            )
+        )
