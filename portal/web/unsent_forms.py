@@ -35,12 +35,10 @@ def write_entries(entries: Any, *, max_bytes: int | None = None) -> str | None:
 
 
 def read_entries(digest: object) -> Any:
-    """Return what `write_entries` stored, or None if it is gone. A cookie of 0.7 holds the value itself."""
-    if not isinstance(digest, str):
-        return digest
-    with suppress(NotFound, StorageUnavailableError):
-        stored = json.loads(current_temp_files().get(digest))
-        return stored[1] if isinstance(stored, list) else stored  # A file of 0.7 has no random value.
+    """Return what `write_entries` stored, or None if it is gone."""
+    if isinstance(digest, str):
+        with suppress(NotFound, StorageUnavailableError):
+            return json.loads(current_temp_files().get(digest))[1]
     return None
 
 

@@ -357,7 +357,7 @@ def test_litigation_file_has_scans_mandates_and_dated_withdrawals(issued):
             uploads=[members.EvidenceUpload("scan.txt", b"We approve.")],
             files=house.files,
             key=new_id(),
-            consents={"text": True, "mandate": True},
+            consents={"text": True, "mandate": True, "listing": "withheld"},
         )
         db.run(offline.confirm_offline_answer, colleague, heard_id=entry.id, shown=entry.digest)
 

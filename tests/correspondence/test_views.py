@@ -9,6 +9,7 @@ from flask import Flask
 
 from portal import db
 from portal.core.actor import system_actor
+from portal.correspondence.service import DeliveryChannel, prepare_delivery
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
 from tests.correspondence.conftest import (
@@ -53,15 +54,7 @@ def test_member_sees_confirmed_delivery_and_proof_but_not_staff_details(
     staff, signer = client_with_new_seat(app, scenario.staff), client_with_new_seat(app, scenario.one)
     url = f"/campaigns/{scenario.campaign_id}/correspondence"
     assert "has not been sent to its recipient yet" in page_text(staff.get(url))
-    created = submit(
-        staff,
-        f"/issues/{scenario.issue_id}/deliveries/new",
-        channel="courier",
-        to_text="1 Example Street",
-        note="by Hanako",
-    )
-    assert created.status_code == 303
-    delivery = created.headers["Location"]
+    delivery = _prepare_delivery(scenario, DeliveryChannel.courier, "1 Example Street", note="by Hanako")
     assert "Prepared" in page_text(staff.get(delivery))
     assert (
         submit(
@@ -104,11 +97,17 @@ def test_response_form_needs_every_assessment_and_member_sees_them(
     assert "Rejected by recipient" in text
 
 
+def _prepare_delivery(
+    scenario: CorrespondenceFixture, channel: DeliveryChannel, to_text: str, note: str = ""
+) -> str:
+    """Prepare a delivery as the API does, and return the path of its page."""
+    details = {"channel": channel, "to_text": to_text, "note": note}
+    return f"/deliveries/{db.run(prepare_delivery, scenario.staff, issue_id=scenario.issue_id, **details).id}"
+
+
 def test_failed_delivery_page_has_date_of_failure_label(app: Flask, scenario: CorrespondenceFixture) -> None:
     staff = client_with_new_seat(app, scenario.staff)
-    delivery = submit(
-        staff, f"/issues/{scenario.issue_id}/deliveries/new", channel="email", to_text="x"
-    ).headers["Location"]
+    delivery = _prepare_delivery(scenario, DeliveryChannel.email, "x")
     submit(staff, f"{delivery}/dispatch", on=delivery, at="2026-12-01T10:00", tracking="1")
     assert (
         submit(staff, f"{delivery}/fail", on=delivery, at="2026-12-01T11:00", note="Returned.").status_code

@@ -350,7 +350,7 @@ def test_second_officer_is_asked_and_adds_a_supplement_without_works(supplement)
     assert "Review and countersign" not in client_of(supplement.app, scenario.officers[0]).get("/").text
     page = officer.get(path).text
     assert "accept_empty_annex" not in page
-    assert officer.post(f"{path}/issue", data=hidden_fields(page) | {"asks_annex": "1"}).status_code == 303
+    assert officer.post(f"{path}/issue", data=hidden_fields(page)).status_code == 303
     assert db.fetch(letters.find_letter_issue, scenario.round.letter_id)
 
 

@@ -273,9 +273,9 @@ def test_demo_visitor_approves_countersigns_and_issues_without_typing_credential
     client = app.test_client()
     assert list_buttons(client.get("/sign-in").text) == USERS
 
-    def confirm(email: str, path: str, **choices: str) -> None:
+    def confirm(email: str, path: str, page: str = "", **choices: str) -> None:
         click_button(client, email)
-        fields = {**read_form(client.get(path, follow_redirects=True).text, "password"), **choices}
+        fields = {**read_form(client.get(page or path).text, "password"), **choices}
         assert client.post(path, data={**fields, "password": NON_DEMO_PASSWORD}).status_code == 422
         assert client.post(path, data=fields).status_code == 303
 
@@ -285,12 +285,11 @@ def test_demo_visitor_approves_countersigns_and_issues_without_typing_credential
     click_button(client, demo.OFFICER_EMAIL)
     refusal_form = read_form(client.get(f"/rounds/{vote.id}").text, "refuse-password")
     assert refusal_form["refuse-password"] == scenario.PASSWORD
-    confirm(demo.OFFICER_EMAIL, f"/rounds/{vote.id}/countersign")
-    confirm(demo.STAFF_EMAIL, f"/letters/{vote.letter_id}/issue")
+    confirm(demo.OFFICER_EMAIL, f"/rounds/{vote.id}/issue", page=f"/rounds/{vote.id}")
 
     step_ups = sa.select(db.Base.metadata.tables["proof"].c.factors)
     recorded = db.read(lambda session, _act: session.scalars(step_ups).all(), now())
-    assert [[factor["kind"] for factor in factors] for factors in recorded] == [["password"]] * 3
+    assert [[factor["kind"] for factor in factors] for factors in recorded] == [["password"]] * 2
 
 
 @pytest.mark.parametrize(("is_demo", "expected"), [(True, "/"), (False, "/sign-in")])

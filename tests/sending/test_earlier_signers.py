@@ -159,7 +159,6 @@ def test_refused_deadline_shows_the_end_of_the_objection_period(site):  # noqa: 
         422,
         deadline=deadline,
         reason="Urgent.",
-        flexible="yes",
         shown=view.deadline.isoformat(),
     )
     assert "Objection deadline:" in page.text

@@ -108,7 +108,7 @@ def test_recorded_answer_shows_the_sentence_and_covers_typed_titles(site, case):
     form = Page(staff, staff.get(f"/rounds/{view.id}/heard/{case.members['Acme, Inc.']}"))
     fields = {"pasted": "Yes.", "naming": "public", "listing": "public", "works_titles": "Sun"}
     with time_machine.travel(timedelta(minutes=2)):
-        form.press("Record approval and authority to send", **fields, asks_list="y")
+        form.press("Record approval and authority to send", **fields)
     email = " ".join(read_mail(JANE)[-1].split())
     assert "includes this works list (1 work)" in email
     for text in form.text, email:

@@ -87,12 +87,12 @@ def test_emailed_yes_takes_one_short_form_and_a_colleague_confirms_it(site, offi
     assert "will be named publicly" in read_mail(JANE)[-1]
 
 
-def test_naming_must_be_chosen_unless_a_released_client_posts(office, staff):
+def test_naming_must_be_chosen(office, staff):
     view = send(office)
     page = open_form(staff, view).press(APPROVE, pasted=EMAIL, naming=None)
     assert (page.status, page.value("pasted").strip()) == (422, EMAIL)
     assert "Name disclosure : Select what the company agreed to." in page.text
-    page.press(APPROVE, naming="", required_choices=None, pasted=None, files=(io.BytesIO(b"Yes."), "a.eml"))
+    page.press(APPROVE, naming="unnamed", pasted=None, files=(io.BytesIO(b"Yes."), "a.eml"))
     assert get_answer(office, view).consents.naming == "unnamed"
 
 
@@ -245,10 +245,10 @@ def test_yes_with_titles_to_follow_makes_no_listing_choice(app, letter, staff, b
     assert (answer.works, answer.consents.listing) == (2, "public")
 
 
-def test_released_client_withholds_works_and_a_later_silence_keeps_that_choice(letter, staff):  # noqa: F811
+def test_later_silence_keeps_the_choice_to_withhold_works(letter, staff):  # noqa: F811
     view = send(letter)
     form = open_form(staff, view)
-    form.press(APPROVE, pasted=EMAIL, only_stated=None, typos=None, corrections="y")
+    form.press(APPROVE, pasted=EMAIL, listing="withheld", typos="yes")
     consents = get_answer(letter, view).consents
     assert (consents.listing, consents.corrections) == ("withheld", True)
     form.press(APPROVE, pasted=EMAIL, typos=None, key="another-form")

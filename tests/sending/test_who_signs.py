@@ -133,8 +133,8 @@ def test_typed_person_signs_future_letters_only_if_ticked_on_review(staff, is_ti
 @pytest.mark.variation
 @pytest.mark.parametrize(
     ("fields", "future"),
-    [({}, BO), ({"future_letters": None}, IDA), ({"future_letters": None, "offers_future": None}, BO)],
-    ids=["default", "unticked", "released form"],
+    [({}, BO), ({"future_letters": None}, IDA)],
+    ids=["default", "unticked"],
 )
 def test_change_signer_appoints_as_chosen_and_survives_an_unchanged_sync(staff, fields, future):
     staff.plan().send()

@@ -122,8 +122,6 @@ def test_pending_work_and_open_vote_are_completed_after_upgrade(upgraded_app, ba
     signer.open_page(f"{round_path}/sign").submit_form(decision="approve", password=password, **consents)
     assert api.send_request("POST", f"{round_path}/close").get_json()["state"] == "carried"
     sign_in(app, baseline, "officer").open_page(f"{round_path}/countersign").submit_form(password=password)
-    staff = sign_in(app, baseline, "staff")
-    staff.open_page(f"/letters/{vote['letter']}/issue").submit_form(password=password)
     run_command(app, "worker", "--once")
 
     (issue,) = api.read_resource(f"/campaigns/{vote['campaign']}/issues")
@@ -135,6 +133,7 @@ def test_pending_work_and_open_vote_are_completed_after_upgrade(upgraded_app, ba
 
     mails = [message_from_bytes(path.read_bytes()) for path in (tmp_path / "data" / "outbox").glob("*.eml")]
     assert manifest["pending_recipient"] in [mail["To"] for mail in mails]
+    staff = sign_in(app, baseline, "staff")
     with zipfile.ZipFile(io.BytesIO(staff.download_file(f"/work/{manifest['pending_task']}/file"))) as bundle:
         assert "association/certificate.pdf" in bundle.namelist()
 

@@ -9,7 +9,7 @@ import pytest
 
 from portal.letters.verification.pdf_reader import SealedPdf
 from portal.signoffs.receipts import layout_v2
-from tests.upgrade.client import CODE_PATTERN, LINK_PATTERN, Browser, FormParser
+from tests.upgrade.client import CODE_PATTERN, LINK_PATTERN, Browser
 from tests.upgrade.conftest import approve, run_command, sign_in
 from tests.upgrade.test_documents import read_receipt
 from tests.upgrade.test_installation import assert_registered
@@ -58,11 +58,7 @@ def test_open_vote_is_signed_by_link_and_issued_with_the_stored_seal_after_upgra
     assert api.send_request("POST", f"{round_path}/close").get_json()["state"] == "carried"
 
     staff = sign_in(upgraded_app, baseline, "staff").open_page(f"{round_path}/countersign")
-    form = next(form for form in FormParser(staff.response.text).forms if "revision" in form["names"])
-    # The "Countersign and issue" button overrides the form's action.
-    staff.open_page(
-        f"{round_path}/issue", method="POST", data=form["defaults"] | {"password": manifest["password"]}
-    )
+    staff.submit_form(f"{round_path}/issue", password=manifest["password"])
     run_command(upgraded_app, "worker", "--once")
 
     (issue,) = api.read_resource(f"/campaigns/{vote['campaign']}/issues")

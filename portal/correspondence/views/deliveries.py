@@ -7,7 +7,6 @@ from typing import Any
 
 from flask import render_template, request
 from flask.typing import ResponseReturnValue
-from wtforms.validators import Optional
 
 from portal import db
 from portal.core.errors import ValidationError
@@ -171,12 +170,10 @@ def _get_email_defaults(draft: letter_email.EmailDraft) -> dict[str, Any]:
 
 @route(bp, "/issues/<issue_id>/deliveries/new", Permission.delivery_record, methods=("GET", "POST"))
 def prepare(issue_id: str) -> ResponseReturnValue:
-    """Record that staff sent the letter themselves. A POST without ``at`` only prepares the delivery."""
+    """Record that staff sent the letter themselves."""
     act = current_actor()
     issue = db.read(service.get_correspondence_issue, act, issue_id=issue_id)
     form = forms.DeliveryForm(at=act.at.astimezone(get_user_timezone()), to_text=_format_addressee(issue))
-    if request.method == "POST" and "at" not in request.form:
-        form.at.validators = [Optional()]
     result = submit_form(form, lambda: _save_delivery(issue, form))
     if not isinstance(result, FormRedisplay):
         return result
@@ -197,18 +194,15 @@ def _format_addressee(issue: IssueView) -> str:
 
 
 def _save_delivery(issue: IssueView, form: forms.DeliveryForm) -> ResponseReturnValue:
-    act = current_actor()
-    details = {
-        "channel": DeliveryChannel(form.channel.data),
-        "to_text": form.to_text.data,
-        "note": form.note.data,
-    }
-    if not form.at.raw_data:
-        created = db.run(service.prepare_delivery, act, issue_id=issue.id, **details)
-        return flash_and_redirect(msg("Delivery prepared."), ".delivery", delivery_id=created.id)
-    at, slip = form_time_to_utc(form.at.data), store_upload(form.slip.data)
-    sent = service.ManualDelivery(at=at, tracking=form.tracking.data, slip=slip, **details)
-    saved = db.run(service.record_delivery, act, issue_id=issue.id, sent=sent)
+    sent = service.ManualDelivery(
+        channel=DeliveryChannel(form.channel.data),
+        to_text=form.to_text.data,
+        note=form.note.data,
+        at=form_time_to_utc(form.at.data),
+        tracking=form.tracking.data,
+        slip=store_upload(form.slip.data),
+    )
+    saved = db.run(service.record_delivery, current_actor(), issue_id=issue.id, sent=sent)
     return ask_if_hidden(
         saved, flash_and_redirect(msg("Dispatch recorded."), "signoffs.show", round_id=issue.round_id)
     )

@@ -15,7 +15,6 @@ from portal.core.permissions import Permission
 from portal.dashboard.views.status import render_round_page
 from portal.drafting import service as drafting
 from portal.letters.issuance import service as issuance
-from portal.letters.views.base import accepts_empty_annex, accepts_restored
 from portal.letters.views.base import bp as letters_bp
 from portal.signoffs import service
 from portal.signoffs.forms.answers import CountersignForm, ReturnToDraftingForm
@@ -42,14 +41,14 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
             round_id=round_id,
             revision_digest=form.revision.data or "",
             frame_digest=form.frame.data or "",
-            changes_digest=request.form.get("changes"),
-            entries=request.form.get("entries"),
+            changes_digest=request.form.get("changes", ""),
+            entries=request.form.get("entries", ""),
             translations=form.translations,
             include_lists=request.form.getlist("include_list"),
             house=installation,
             accept_overdue=bool(request.form.get("accept_overdue")),
-            accept_empty_annex=accepts_empty_annex(),
-            accept_restored=accepts_restored(),
+            accept_empty_annex=bool(request.form.get("accept_empty_annex")),
+            accept_restored=bool(request.form.get("answers_checked")),
             keep=request.form.getlist("keep"),
         )
     except PortalError as error:
@@ -72,29 +71,11 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
     return flash_and_redirect(message, "signoffs.show", round_id=round_id)
 
 
-@route(bp, "/rounds/<round_id>/countersign", Permission.countersignature_read, methods=("GET", "POST"))
+@route(bp, "/rounds/<round_id>/countersign", Permission.countersignature_read)
 def countersign(round_id: str) -> ResponseReturnValue:
-    """Redirect to Status. A POST countersigns without issuing; see `letters.countersign_and_issue`."""
-    act, form = current_actor(), CountersignForm().bind_to(round_id)
-    if not form.is_submitted():
-        db.read(service.get_round, act, round_id=round_id)  # 404 for an unknown round.
-        return redirect(url_for("signoffs.show", round_id=round_id), 303)
-    if form.validate():
-        with form.catch_errors(PortalError, inline=False):
-            db.run(
-                service.countersign_letter,
-                form.verify_step_up(),
-                round_id=round_id,
-                revision_digest=form.revision.data or "",
-                frame_digest=form.frame.data or "",
-                changes_digest=request.form.get("changes"),
-                entries=request.form.get("entries"),
-                translations=form.translations,
-                include_lists=request.form.getlist("include_list"),
-                keep=request.form.getlist("keep"),
-            )
-            return flash_and_redirect(msg("Letter countersigned."), "signoffs.show", round_id=round_id)
-    return render_countersign_page(act, round_id, form=form, problems=form.problems)
+    """Redirect to Status. Emails that have been sent link here."""
+    db.read(service.get_round, current_actor(), round_id=round_id)  # 404 for an unknown round.
+    return redirect(url_for("signoffs.show", round_id=round_id), 303)
 
 
 @route(bp, "/rounds/<round_id>/refuse", Permission.countersignature_refuse, methods=("POST",))

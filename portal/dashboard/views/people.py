@@ -10,7 +10,7 @@ from flask import abort, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from sqlalchemy.orm import Session
-from wtforms import BooleanField, HiddenField, RadioField, SelectField, SelectMultipleField, StringField
+from wtforms import BooleanField, RadioField, SelectField, SelectMultipleField, StringField
 from wtforms.validators import Length
 from wtforms.widgets import CheckboxInput
 
@@ -92,8 +92,6 @@ class _PersonForm(ReplacementForm):
     )
     remove_account = BooleanField(_l("Also remove their account from this company"), default=True)
     keep_copied = BooleanField(_l("Keep the current signer copied"))
-    offers_copy = HiddenField(render_kw={"value": "yes"})
-    """Tells an unticked ``keep_copied`` from a client that has no such box."""
     is_strict = False
     changes_roles = False
     """Whether saving may invite someone to a role, or end one."""
@@ -242,7 +240,7 @@ def choose_signer(member_id: str) -> ResponseReturnValue:
                 member_id=member_id,
                 person=form.person,
                 passing=form.get_passing(),
-                keep_copied=form.keep_copied.data if form.offers_copy.data else None,
+                keep_copied=form.keep_copied.data,
             )
             message = msg("%(name)s is now the signer.", name=form.person.name or form.person.email)
             return _return_to_company(message, member_id)

@@ -39,7 +39,7 @@ from portal.letters.record.editions import is_confidential
 from portal.letters.record.schedule import build_schedule_workbook, is_schedule_escaped
 from portal.letters.register import certificates, withdrawals
 from portal.letters.verification import service as verification
-from portal.letters.views.base import accepts_empty_annex, accepts_restored, bp, send_download
+from portal.letters.views.base import bp, send_download
 from portal.signoffs.views.countersign import add_differences
 from portal.signoffs.views.links import render_expired_link
 from portal.tasks import service as tasks
@@ -133,11 +133,11 @@ def reserve(letter_id: str) -> ResponseReturnValue:
                 form.verify_step_up(),
                 letter_id=letter_id,
                 house=current_installation(),
-                changes_digest=request.form.get("changes"),
-                entries=request.form.get("entries"),
+                changes_digest=request.form.get("changes", ""),
+                entries=request.form.get("entries", ""),
                 accept_overdue=bool(request.form.get("accept_overdue")),
-                accept_empty_annex=accepts_empty_annex(),
-                accept_restored=accepts_restored(),
+                accept_empty_annex=bool(request.form.get("accept_empty_annex")),
+                accept_restored=bool(request.form.get("answers_checked")),
                 keep=request.form.getlist("keep"),
             )
         except (StaleDataError, StepUpRequiredError, ValidationError) as error:

@@ -134,14 +134,14 @@ def submit_answer(
 ) -> ReceiptView:
     """Record a requested signer's job title, then call `submit_signoff` with *answer*.
 
-    A link's form may leave *title* empty to keep the one declared before. *earlier* is empty for a client
-    that chooses every consent itself. Raises `ConfirmationRequiredError`, and the errors of `submit_signoff`.
+    A link's form may leave *title* empty to keep the one declared before.
+    Raises `ConfirmationRequiredError`, and the errors of `submit_signoff`.
     With *asks_list*, a link's signer must first see an earlier list that the company could reuse.
     *seen_answer* is the id of the company's last sign-off when the page was shown, or "none". If it is given,
     a colleague's later, different decision raises `StaleDataError`.
     """
     approves, title = answer["decision"] in APPROVALS, " ".join(title.split())
-    if seen_answer or (approves and earlier):
+    if seen_answer or approves:
         row = db.lock_row_shared(session, Round, round_id)
         # Lock the roll entry now, so that no colleague answers between this check and the sign-off.
         member_id = preconditions.lock_roll_entry(session, act, row).member_id
@@ -151,7 +151,6 @@ def submit_answer(
         must_choose = asks_list and earlier == UNSEEN and find_list_to_offer(session, act, view, member_id)
         if (
             approves
-            and earlier
             and (
                 must_choose
                 or _needs_confirmation(session, act, view, member_id, answer, title=title, earlier=earlier)

@@ -106,7 +106,6 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
     passages_if_unlisted = HiddenField()
     seen_answer = HiddenField()  # See `submit_answer`.
     key = HiddenField()
-    asks_list = HiddenField()  # Sent by the page's button, so released clients are not asked to choose.
     works_choice = HiddenField()  # Without a list: `NO_LIST`, or the id of the submission to reuse.
     shown_list = HiddenField()  # See `ListEntry`. Without it, signing leaves a saved list alone.
     replaces_list = (
@@ -234,11 +233,6 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
         self.fill_consents(content["consents"])
         for name, value in get_printed_person(content).items():
             self[name].data = value
-
-    def take_back(self) -> None:
-        """Clear every consent. Only programs written for version 0.1 call this."""
-        self.text.data = self.mandate.data = self.corrections.data = False
-        self.naming.data = self.listing.data = None
 
     def require_title(self) -> None:
         """Have the browser ask for the job title, on pages that show the field."""

@@ -31,8 +31,9 @@ from portal.web.jinja.filters import get_user_timezone
 
 
 def _require_choice(form: OfflineAnswerForm, field: Field) -> None:
-    has_titles = form.approves and (form.works_titles.data or "").strip()
-    if (has_titles or field.name in (form.required_choices.data or "").split()) and not field.data:
+    """Require an approval's naming, and the listing of typed titles. The use case checks that of a list."""
+    is_needed = field is form.naming or (form.works_titles.data or "").strip()
+    if form.approves and is_needed and not field.data:
         raise ValidationError(_l("Select what the company agreed to."))
 
 
@@ -103,8 +104,6 @@ class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
     submission = HiddenField()
     consents = HiddenField()
     frame = HiddenField()
-    required_choices = HiddenField()
-    """The choices that the page asked for. Released clients may omit any, which selects the narrowest."""
     decision = RadioField(
         _l("Company’s answer"),
         choices=[
@@ -140,8 +139,6 @@ class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
         validate_choice=False,
     )
     with_list = BooleanField(_l("This list came with the answer"))
-    asks_list = HiddenField()
-    """Set if the page had that checkbox. Released clients send neither."""
     works_titles = TextAreaField(_l("Company’s works, one title per line (optional)"))
     corrections = BooleanField(_l("Allow editorial corrections"))
     typos = RadioField(
@@ -151,16 +148,9 @@ class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
         validate_choice=False,
     )
     """Replaces the ``corrections`` checkbox at Standard assurance."""
-    only_stated = HiddenField()
-    """Set by the page. For released clients, an omitted listing means "withheld"."""
     section = SelectField(_l("Relevant part of the letter"), validate_choice=False)
     reservation = TextAreaField(_l("Reservation, as stated by the company"), [Optional(), Length(max=2_000)])
     reason = TextAreaField(_l("Reason for declining (optional)"), [Optional(), Length(max=2_000)])
-
-    def require_choices(self, *, has_list: bool) -> None:
-        """Make the next submission insist on the naming, and on the listing of a list."""
-        self.required_choices.data = "naming listing" if has_list else "naming"
-        self.listing.render_kw = {"required": has_list}
 
     @property
     def approves(self) -> bool:
@@ -182,9 +172,8 @@ class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
                 **{name: self[name].data for name in ("text", "mandate", "naming", "listing")},
                 "corrections": self.corrections.data or self.typos.data == "yes",
             },
-            "only_stated": bool(self.only_stated.data),
             "reason": self.reason.data or "",
-            "with_list": self.with_list.data if self.asks_list.data else None,
+            "with_list": self.with_list.data,
             "printed_person": self.printed_person,
             "reservation": {"section_id": self.section.data or "", "text": self.reservation.data or ""},
             "key": self.key.data or "",

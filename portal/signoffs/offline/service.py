@@ -107,8 +107,7 @@ def record_offline_answer(
     reason: str = "",
     reservation: Mapping[str, str] | None = None,
     printed_person: Mapping[str, str] | None = None,
-    with_list: bool | None = None,
-    only_stated: bool = False,
+    with_list: bool = False,
 ) -> OfflineAnswerView:
     """Record an offline answer and ask other staff to confirm it.
 
@@ -118,7 +117,8 @@ def record_offline_answer(
 
     For the decision ``withdraw``, *shown* is ignored and may be None; see `withdrawals.validate_withdrawal`.
     *with_list* states whether the works list came with the answer: see `_omits_list`.
-    With *only_stated*, at Standard assurance, an omitted listing is no choice instead of "withheld".
+    An approval that covers a works list needs a listing. Otherwise, an omitted listing is no choice at
+    Standard assurance, and "withheld" at Strict.
     """
     require_permission(act, Permission.answer_record)
     row = db.lock_row(session, Round, round_id)
@@ -137,7 +137,7 @@ def record_offline_answer(
         view = build_round_view(session, row)
         _require_recordable(session, act, view, member_id, heard, shown, decision=decision)
         omits_list = _omits_list(session, view, member_id, heard.at, with_list=with_list)
-        stated = _StatedAnswer(decision, consents or {}, reason, reservation, printed_person, only_stated)
+        stated = _StatedAnswer(decision, consents or {}, reason, reservation, printed_person)
         with _report_with_source_errors(session, act, view, heard, uploads):
             content = _build_content(session, view, member_id, stated, omits_list=omits_list)
         late_timing.require_covers_corrections(
@@ -157,7 +157,6 @@ class _StatedAnswer:
     reason: str
     reservation: Mapping[str, str] | None
     printed_person: Mapping[str, str] | None
-    only_stated: bool
 
 
 def _build_content(
@@ -165,7 +164,7 @@ def _build_content(
 ) -> dict[str, Any]:
     """Validate and serialize an answer. One that covers a works list always has a listing choice."""
     decision = parse_decision(stated.decision)
-    has_default = not stated.only_stated or get_assurance(view.frame) is Assurance.strict
+    is_strict = get_assurance(view.frame) is Assurance.strict
     consents, reservation = validate_answer_content(
         session,
         view,
@@ -174,10 +173,10 @@ def _build_content(
         stated.reason,
         stated.reservation,
         member_id=member_id,
-        with_listing=has_default or bool(stated.consents.get("listing")),
+        with_listing=is_strict or bool(stated.consents.get("listing")),
     )
-    covered = None if omits_list else find_signable_list(session, view, member_id)
-    if consents and consents.listing is None and covered and covered.count:
+    covered = None if omits_list and not is_strict else find_signable_list(session, view, member_id)
+    if consents and not stated.consents.get("listing") and covered and covered.count:
         raise ValidationError([FieldError("listing", msg("Select what the company agreed to."))])
     naming = consents.naming if consents else None
     printed = parse_printed_person(view.frame, member_id, naming, stated.printed_person)
@@ -191,14 +190,11 @@ def _build_content(
 
 
 def _omits_list(
-    session: Session, view: RoundView, member_id: str, answered_at: datetime, *, with_list: bool | None
+    session: Session, view: RoundView, member_id: str, answered_at: datetime, *, with_list: bool
 ) -> bool:
-    """Return True if the list changed after the minute of the answer, and did not come with it.
-
-    If the caller does not say (None), only a list that staff provided counts as having come with it.
-    """
+    """Return True if the list changed after the minute of the answer, and did not come with it."""
     latest = find_signable_list(session, view, member_id)
-    if latest is None or (latest.by_staff if with_list is None else with_list):
+    if latest is None or with_list or (latest.by_staff and not latest.count):
         return False
     return has_changed_since(
         session, latest, answered_at.replace(second=0, microsecond=0) + timedelta(minutes=1)

@@ -185,7 +185,7 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm, uploaded: str =
             signer_name=form.signer_name.data or "",
             earlier=form.earlier.data or "",
             seen_answer=form.seen_answer.data or "",
-            asks_list=bool(form.asks_list.data) and form.works_choice.data != NO_LIST,
+            asks_list=form.works_choice.data != NO_LIST,
             key=form.key.data or "",
             entry=form.entry.data or "",
             passages=form.shown_passages,
@@ -374,7 +374,6 @@ def _refresh_digests(page: SigningPage, form: SignoffForm) -> tuple[FieldError, 
     form.submission.data = form.replaces_list.data or form.submission.data
     if page.own is None or (form.earlier.data == UNSEEN and not form.submission.data):
         form.submission.data = new.pop("submission")  # A link does not show the list, so it has not changed.
-    form.company_name.data = form.company_name.data or page.name_digest  # An older form has none.
     new["company_name"] = page.name_digest
     messages = {**STALE_CONTENT_MESSAGES, "company_name": NAME_CHANGED_MESSAGE}
     return refresh_digest_fields(form, new, messages) + refresh_entry_field(form, page.entry)

@@ -72,7 +72,7 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
             title=colleague.title,
             message="" if db.read(is_withheld, act, stage.campaign_id, note) else note,
             keep_copied=form.keep_copied.data,
-            future_letters=form.get_future_choice(),
+            future_letters=form.future_letters.data,
         )
         with form.catch_errors(PortalError, inline=False):
             new_request = db.run(

@@ -286,7 +286,7 @@ def render_record_page(
     has_list = latest is not None and latest.count > 0
     is_new_list = latest is not None and latest.submitted_at > sent_at  # The answer may not cover it.
     is_strict = get_assurance(view.frame) is Assurance.strict
-    form.require_choices(has_list=has_list and (is_strict or not is_new_list))
+    form.listing.render_kw = {"required": has_list and (is_strict or not is_new_list)}
     changed_at = view.amendments[-1].at if view.amendments else sent_at
     problems = _refresh_form(form, view, submission.digest)
     page = render_template(

@@ -82,7 +82,7 @@ def _suggest_deadline(view: RoundView, now: datetime) -> datetime:
 
 def _set_deadline(round_id: str, form: ExtendDeadlineForm, deadline: datetime) -> None:
     """Do what the posted page offered, so that a late extension never reopens an approved letter."""
-    act, reason, flexible = current_actor(), form.reason.data or "", "flexible" in request.form
+    act, reason = current_actor(), form.reason.data or ""
     if "reopen" in request.form:
         db.run(
             reopening.reopen_round,
@@ -90,7 +90,7 @@ def _set_deadline(round_id: str, form: ExtendDeadlineForm, deadline: datetime) -
             round_id=round_id,
             deadline=deadline,
             notify=form.notify.data,
-            reason=reason if flexible else None,
+            reason=reason,
         )
         flash_message(msg("Signing reopened. It closes at the new deadline, or when you close it on Status."))
     else:
@@ -102,7 +102,7 @@ def _set_deadline(round_id: str, form: ExtendDeadlineForm, deadline: datetime) -
             deadline=deadline,
             reason=reason,
             shown=shown,
-            flexible=flexible,
+            flexible=True,
         )
         flash_message(
             msg("Deadline moved earlier. Every company that was asked will be notified.")

@@ -51,7 +51,7 @@ class SignerForm(FutureLettersForm, ReplacementForm):
     )
     keep_copied = BooleanField(_l("Keep the current signer copied"))
     checked = HiddenField()
-    """The address that staff were asked to check. A client that omits this field is not asked."""
+    """The address that staff were asked to check."""
 
 
 @dataclass(frozen=True)
@@ -87,11 +87,11 @@ def request_signer(
         target = {"letter_id": signer.stage.letter_id, "member_id": member_id}
         uses = db.read(overview.describe_address_uses, act, email=form.email.data.strip(), **target)
     correction = _suggest_correction(signer, form) if is_valid else None
-    if (uses or correction) and form.checked.raw_data and form.checked.data != form.email.data:
+    if (uses or correction) and form.checked.data != form.email.data:
         form.checked.data = form.email.data
     elif is_valid:
         chosen = [*(others[key] for key in others if key in (form.cases.data or ())), signer]
-        changes_seat = seat and form.future_letters.data and form.offered_seats.data
+        changes_seat = seat and form.future_letters.data
         with form.catch_errors(PortalError, inline=False):
             new_request = db.run(
                 succession.replace_signers,
@@ -102,7 +102,7 @@ def request_signer(
                 email=form.email.data,
                 about=form.about,
                 keep_copied=form.keep_copied.data,
-                future_letters=form.get_future_choice(),
+                future_letters=form.future_letters.data,
                 account_choice=form.get_account_choice(),
             )
             for message in uses:
@@ -148,8 +148,7 @@ def _suggest_correction(signer: overview.SignerView, form: SignerForm) -> _Corre
     if current is None or form.keep_copied.data or not act.may(Permission.member_edit):
         return None
     key, name = address_key(current.email), (form.name.data or "").strip()
-    # Older clients omit the button, and expect a request without a name to be sent at once.
-    may_be_same = is_same_person_name(current.name, name) if name else "send" in request.form
+    may_be_same = not name or is_same_person_name(current.name, name)
     if key == address_key(form.email.data.strip()) or not may_be_same:
         return None
     company_id = db.fetch(get_company_id, current.member_id)

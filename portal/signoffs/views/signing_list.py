@@ -205,7 +205,7 @@ def _read_entry(
         message = msg("Check the lines that are left out of your list, then send the answer again.")
         raise ValidationError([FieldError("works_titles", message)])
     shown = form.replaces_list.data or form.shown_list.data or ""
-    is_from_link = signs and form.earlier.data == UNSEEN and bool(form.asks_list.data)
+    is_from_link = signs and form.earlier.data == UNSEEN
     return signing_list.ListEntry(
         form.works_titles.data or "",
         shown,

@@ -95,11 +95,7 @@ def _discard(keys: list[str]) -> None:
 
 
 def _load() -> dict[str, Any]:
-    answers = dict(cookie.get(UNSENT_ANSWERS_KEY, {}))
-    for member_id in [key for key in answers if ":" not in key]:  # The keys of 0.8 name no letter.
-        if saved := read_entries(digest := answers.pop(member_id)):
-            answers[_build_key(member_id, saved["for"][0])] = digest
-    return answers
+    return dict(cookie.get(UNSENT_ANSWERS_KEY, {}))
 
 
 def _read(page: SigningPage) -> Any:

@@ -24,8 +24,7 @@ def test_empty_annex_must_be_acknowledged(portal, by_officer):
         path = f"/letters/{scenario.letter_id}/issue"
     html = portal.get(act, page)
     assert 'name="accept_empty_annex"' in html
-    assert 'name="asks_annex"' in html
-    assert "The annex lists no works." in portal.post(act, path, 422, page=page, asks_annex="1").text
+    assert "The annex lists no works." in portal.post(act, path, 422, page=page).text
     assert db.fetch(find_letter_issue, scenario.letter_id) is None
-    portal.post(act, path, page=page, asks_annex="1", accept_empty_annex="1")
+    portal.post(act, path, page=page, accept_empty_annex="1")
     assert db.fetch(find_letter_issue, scenario.letter_id)

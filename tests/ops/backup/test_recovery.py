@@ -400,10 +400,9 @@ def test_restored_letter_is_issued_only_after_confirmation(
     page = client.get(path)
     for checked in ("", "1"):
         (form,) = html.fromstring(page.text).xpath("//form[.//*[@name='answers_checked']]")
-        (button,) = form.xpath(".//*[@name='asks_annex']")
         fields = dict(form.form_values()) | dict.fromkeys(form.xpath(".//*[@type='checkbox']/@name"), "1")
-        fields.update(asks_annex="1", answers_checked=checked)
-        page = client.post(button.get("formaction", path), data=fields)
+        fields.update(answers_checked=checked)
+        page = client.post(form.action, data=fields)
         assert bool(db.fetch(letters.find_letter_issue, scenario.letter_id)) == bool(checked)
     db.get_database().dispose()
 

@@ -59,7 +59,6 @@ class OfflineAnswerRules(BaseCampaignMachine):
             uploads=[members.EvidenceUpload("note.txt", b"They rang at nine.")],
             files=FILES,
             with_list=True,
-            only_stated=True,
             key=new_id(),
             **self.contents(content),
         )

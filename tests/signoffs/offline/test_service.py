@@ -338,7 +338,7 @@ def test_notice_names_the_added_list_that_went_with_a_signature(voting, decision
     scope = {"campaign_id": voting.campaign_id, "member_id": voting.member_ids[0]}
     added = db.run(provide_list, voting.staff, **scope, rows=[WorkRow("Sun"), WorkRow("Moon")])
     voting.submissions = {added.member_id: added}
-    confirm(voting, record_answer(voting, decision=decision))
+    confirm(voting, record_answer(voting, decision=decision, with_list=True))
     assert ("(2 works)" in " ".join(read_emails("signoffs/recorded")[0].split())) == (decision == "approve")
 
 
@@ -347,10 +347,12 @@ def test_notice_names_the_added_list_that_went_with_a_signature(voting, decision
     [
         pytest.param("Sun", False, 1, marks=pytest.mark.variation),
         ("Moon", False, 0),
-        pytest.param("Moon", None, 1, marks=pytest.mark.variation),
+        pytest.param("Moon", True, 1, marks=pytest.mark.variation),
     ],
 )
-def test_later_list_from_staff_is_covered_if_unchanged_or_not_asked_about(voting, title, with_list, count):
+def test_later_list_from_staff_is_covered_if_unchanged_or_sent_with_the_answer(
+    voting, title, with_list, count
+):
     scope = {"campaign_id": voting.campaign_id, "member_id": voting.member_ids[0]}
     db.run(provide_list, voting.staff, **scope, rows=[WorkRow("Sun")])
     added = db.run(provide_list, voting.second, **scope, rows=[WorkRow(title)])
@@ -359,5 +361,12 @@ def test_later_list_from_staff_is_covered_if_unchanged_or_not_asked_about(voting
 
 
 @STRICT
-def test_omitted_listing_means_withheld_at_strict(voting):
-    assert record_answer(voting, only_stated=True).content["consents"]["listing"] == "withheld"
+def test_omitted_listing_means_withheld_at_strict_only_without_a_list(voting):
+    consents = {"text": True, "mandate": True, "naming": "public"}
+    scope = {"campaign_id": voting.campaign_id, "member_id": voting.member_ids[0]}
+    added = db.run(provide_list, voting.staff, **scope, rows=[WorkRow("Sun")])
+    voting.submissions = {added.member_id: added}
+    with pytest.raises(ValidationError) as raised:
+        record_answer(voting, consents=consents)
+    assert [error.field for error in raised.value.errors] == ["listing"]
+    assert record_answer(voting, 1, consents=consents).content["consents"]["listing"] == "withheld"

@@ -120,7 +120,6 @@ def test_pages_change_the_deadline_and_show_it_to_the_officer(site):
 
     assert "Change deadline" in site.get(scenario.staff, status)
     post(22)
-    assert "later than the current" in post(9, 422, reason=REASON, flexible=None)
     post(9, reason=REASON)
     scenario.carry(0, 1)
     assert REASON in site.get(scenario.officers[0], status).partition('id="letter-contents"')[2]

@@ -256,12 +256,15 @@ def test_signatory_and_works_changes_must_be_reviewed_before_countersign_and_iss
     officer, path = scenario.officers[0], f"/rounds/{scenario.round.id}"
     outdated = hidden_fields(site.get(officer, path))
     scenario.withdraw(2)
-    for target in (f"{path}/countersign", f"{path}/issue"):
-        response = site.client(officer).post(target, data=outdated)
-        assert "Company 2, Inc. is no longer included" in response.text
-        released = {name: value for name, value in outdated.items() if name != "entries"}
-        assert "withdrawn its signature" in site.client(officer).post(target, data=released).text
-    site.post(officer, f"{path}/countersign", page=path)
+    assert (
+        "Company 2, Inc. is no longer included"
+        in site.client(officer).post(f"{path}/issue", data=outdated).text
+    )
+    current = hidden_fields(site.get(officer, path))
+    for name in ("entries", "changes"):
+        incomplete = {key: value for key, value in current.items() if key != name}
+        assert site.client(officer).post(f"{path}/issue", data=incomplete).status_code == 422
+    scenario.countersign()
     path = f"/letters/{scenario.letter_id}/issue"
     page = site.get(scenario.staff, path)
     assert "Changes since countersigning" not in page
@@ -305,9 +308,9 @@ def test_returned_list_is_included_only_by_the_officers_choice(site, scenario, s
     assert "It is left out unless you include it." in page
     assert f'name="include_list" value="{submission_id}">' in page
     form = hidden_fields(page)
-    assert client.post(f"{path}/countersign", data=form | {"include_list": "other"}).status_code == 422
+    assert client.post(f"{path}/issue", data=form | {"include_list": "other"}).status_code == 422
     form |= {"include_list": submission_id} if includes else {}
-    assert client.post(f"{path}/countersign", data=form).status_code == 303
+    assert client.post(f"{path}/issue", data=form).status_code == 303
     assert (OLD.title in schedule()) == includes
     assert ("An officer chose to include it." in client.get(path).text) == includes
 

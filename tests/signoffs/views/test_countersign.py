@@ -37,7 +37,7 @@ def test_former_countersigning_page_redirects_to_status(site, status):  # noqa: 
 @pytest.mark.integration
 def test_first_officer_returns_to_status_and_second_sees_the_countersignature(site, status):  # noqa: F811
     first, second = site.scenario.officers
-    assert site.post(first, f"{status}/issue", page=status).location == status
+    assert site.post(first, f"{status}/issue", page=status, accept_empty_annex="1").location == status
     page = site.get(first, status)
     assert "Another officer must also countersign" in page
     assert 'id="your-countersignature"' not in page
@@ -101,7 +101,14 @@ def test_officer_gives_a_latin_name_and_english_title_once(site, status):  # noq
     page = site.post(officer, f"{status}/issue", 422, page=status, latin_name="もり", english_title="Chair")
     assert "Enter your name in Latin letters" in page.text
     assert 'value="Chair"' in page.text
-    site.post(officer, f"{status}/issue", page=status, latin_name="Aoi Mori", english_title="Chair")
+    site.post(
+        officer,
+        f"{status}/issue",
+        page=status,
+        accept_empty_annex="1",
+        latin_name="Aoi Mori",
+        english_title="Chair",
+    )
     (signature,) = site.scenario.now().countersigning.signatures
     assert signature.names == {"ja": "森 葵", "en": "Aoi Mori"}
     assert signature.title == {"ja": "理事長", "en": "Chair"}

@@ -54,7 +54,7 @@ def test_officer_countersigns_and_issues_from_status_page(site):
     assert "Countersign and issue" not in site.get(staff, status)
     officer = scenario.officers[0]
     assert "Countersign and issue" in site.get(officer, status)
-    issue_url = site.post(officer, f"{status}/issue", page=status).location
+    issue_url = site.post(officer, f"{status}/issue", page=status, accept_empty_annex="1").location
     download = re.search(r'href="([^"]+)">Download letter', site.get(officer, issue_url))[1]
     assert site.client(officer).get(download).data.startswith(b"%PDF-")
     assert issue_url in site.get(staff, status)

@@ -57,7 +57,7 @@ def record_answer(scenario, member=0, decision="approve", *, act=None, **more):
         "uploads": [members.EvidenceUpload("note.pdf", PDF)],
         "files": scenario.files,
         "key": new_id(),
-        "consents": {"text": True, "mandate": True},
+        "consents": {"text": True, "mandate": True, "listing": "withheld"},
         **more,
     }
     act = act or replace(scenario.staff, at=LATER, person_name="First")
