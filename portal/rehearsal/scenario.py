@@ -336,7 +336,10 @@ def issue_letter(staff: Actor, letter_id: str, house: Installation, worker: Work
 
 def seal_letter(staff: Actor, letter_id: str, house: Installation, keep: Collection[str] = ()) -> IssueView:
     """Reserve and seal the letter like `issue_letter`, leaving the worker's jobs undone."""
-    view = db.run(issuance.reserve_issue, staff, letter_id=letter_id, house=house, keep=keep)
+    # A rehearsal may list no works, and nobody is there to confirm that.
+    view = db.run(
+        issuance.reserve_issue, staff, letter_id=letter_id, house=house, keep=keep, accept_empty_annex=True
+    )
     # Seal directly: the worker's job would swallow any error and retry later.
     issuance.seal_issue(system_actor(staff.at + SEALING_DELAY), issue_id=view.id, house=house)
     return db.read(letters.get_issue, staff, view.id)

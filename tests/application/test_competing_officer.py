@@ -217,7 +217,9 @@ def test_crawl_finds_no_secret_of_a_competitor_and_no_closed_link(scenario, tmp_
     assert page.xpath("//q[following-sibling::*[1][.='Recipient only']]/bdi/text()") == ["Salt Road"]
 
     scenario.countersign()
-    issue = db.run(issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=house)
+    issue = db.run(
+        issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=house, accept_empty_annex=True
+    )
     issuance.seal_issue(staff, issue_id=issue.id, house=house)
     rival_id = scenario.member_ids[2]
     db.run(

@@ -103,7 +103,9 @@ def run_case(app, scenario, withheld_list):
 
     scenario.carry(0)
     scenario.countersign()
-    issue = db.run(issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=house)
+    issue = db.run(
+        issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=house, accept_empty_annex=True
+    )
     issuance.seal_issue(staff, issue_id=issue.id, house=house)
     db.run(letters.publish_issue, staff, issue_id=issue.id, confirmed=True)
     yield from read_pages(client, *starts, f"/issues/{issue.id}")

@@ -47,7 +47,11 @@ class IssuedLetterFixture:
         self.pass_vote(*members)
         staff = self.scenario.staff
         reserved = db.run(
-            issuance.reserve_issue, staff, letter_id=self.scenario.letter_id, house=self.installation
+            issuance.reserve_issue,
+            staff,
+            letter_id=self.scenario.letter_id,
+            house=self.installation,
+            accept_empty_annex=True,
         )
         issuance.seal_issue(staff, issue_id=reserved.id, house=self.installation)
         return db.read(letters.get_issue, staff, reserved.id)

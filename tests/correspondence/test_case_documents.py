@@ -183,7 +183,7 @@ def test_missed_deadline_of_a_sent_letter_stays_after_a_follow_up(issued):
         scenario.countersign()
         staff = scenario.at(scenario.staff, at)
         arguments = {"letter_id": scenario.letter_id, "house": issued.installation}
-        issue_id = db.run(issuance.reserve_issue, staff, **arguments).id
+        issue_id = db.run(issuance.reserve_issue, staff, accept_empty_annex=True, **arguments).id
         issuance.seal_issue(staff, issue_id=issue_id, house=issued.installation)
         return issue_id
 

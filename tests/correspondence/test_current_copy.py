@@ -202,7 +202,12 @@ def test_late_signer_gets_letter_supplement_and_copy(app, make_scenario):
     scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
     scenario.countersign()
     added = db.run(
-        issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=house, accept_overdue=True
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=house,
+        accept_overdue=True,
+        accept_empty_annex=True,
     )
     issuance.seal_issue(scenario.staff, issue_id=added.id, house=house)
     (mail,) = (mail for to, mail in list_mail("letters/issued") if to == SILENT and mail["joined_late"])

@@ -42,7 +42,11 @@ EMAIL = letter_email.LetterEmail(["legal@recipient.example"])
 def reserve(issued):
     scenario = issued.scenario
     return db.run(
-        issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=issued.installation
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=issued.installation,
+        accept_empty_annex=True,
     )
 
 

@@ -83,7 +83,14 @@ def test_late_approval_keeps_its_time_and_sends_no_request(app, issued):
     assert "Everyone has answered, so an officer" in page.open(f"/rounds/{view.id}").text
     digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
     officer = scenario.at(scenario.officers[0], signoff.at)
-    added = db.run(issuance.countersign_and_issue, officer, round_id=view.id, house=house, **digests)
+    added = db.run(
+        issuance.countersign_and_issue,
+        officer,
+        round_id=view.id,
+        house=house,
+        accept_empty_annex=True,
+        **digests,
+    )
     assert (added.round_id, view.frame["supplements"]["reference"]) == (view.id, issued.issue.reference)
 
 

@@ -91,7 +91,14 @@ def countersign_and_add(issued):
     scenario, installation = issued.scenario, issued.app.extensions["rensho-house"]
     view, officer = scenario.round, scenario.officers[0]
     digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
-    issue = db.run(issuance.countersign_and_issue, officer, round_id=view.id, house=installation, **digests)
+    issue = db.run(
+        issuance.countersign_and_issue,
+        officer,
+        round_id=view.id,
+        house=installation,
+        accept_empty_annex=True,
+        **digests,
+    )
     issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     return db.read(letters.get_issue, scenario.staff, issue.id)
 

@@ -59,6 +59,6 @@ def test_released_consent_wording_is_not_sealed_while_a_signatory_has_a_mandate(
         set_mandate(issued, member)
     arguments = {"letter_id": issued.scenario.letter_id, "house": issued.installation}
     with pytest.raises(Conflict, match="mandate to negotiate"):
-        db.run(issuance.reserve_issue, issued.scenario.staff, **arguments)
+        db.run(issuance.reserve_issue, issued.scenario.staff, accept_empty_annex=True, **arguments)
     set_mandate(issued, 0, given=False)
-    db.run(issuance.reserve_issue, issued.scenario.staff, **arguments)
+    db.run(issuance.reserve_issue, issued.scenario.staff, accept_empty_annex=True, **arguments)

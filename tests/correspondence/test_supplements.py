@@ -139,7 +139,13 @@ def test_supplement_to_a_withdrawn_letter_cannot_be_started_or_issued(app_and_le
     issued.pass_vote(3)
     issued.run(letters.withdraw_issue, reason="Settled.")
     with pytest.raises(Conflict, match="no longer in effect"):
-        db.run(issuance.reserve_issue, issued.scenario.staff, letter_id=letter_id, house=issued.installation)
+        db.run(
+            issuance.reserve_issue,
+            issued.scenario.staff,
+            letter_id=letter_id,
+            house=issued.installation,
+            accept_empty_annex=True,
+        )
     with pytest.raises(Conflict, match="no longer in effect"):
         issued.start_supplement()
 

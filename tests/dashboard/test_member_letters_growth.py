@@ -47,7 +47,14 @@ def add_letter(app, office, stage, signer):
             db.run(signoffs.close_round, office.staff, round_id=view.id)
         house = app.extensions["rensho-house"]
         digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
-        issue = db.run(issuance.countersign_and_issue, office.staff, round_id=view.id, house=house, **digests)
+        issue = db.run(
+            issuance.countersign_and_issue,
+            office.staff,
+            round_id=view.id,
+            house=house,
+            accept_empty_annex=True,
+            **digests,
+        )
         issuance.seal_issue(office.staff, issue_id=issue.id, house=house)
 
 

@@ -320,7 +320,13 @@ def count_statements_by_stage(app, members):
     measure()
     scenario.countersign()
     house = app.extensions["rensho-house"]
-    reserved = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=house)
+    reserved = db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=house,
+        accept_empty_annex=True,
+    )
     issuance.seal_issue(scenario.staff, issue_id=reserved.id, house=house)
     measure()
     return counts

@@ -61,7 +61,12 @@ def add_signatures(issued):
     view = scenario.round
     digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
     issue = db.run(
-        issuance.countersign_and_issue, scenario.officers[0], round_id=view.id, house=house, **digests
+        issuance.countersign_and_issue,
+        scenario.officers[0],
+        round_id=view.id,
+        house=house,
+        accept_empty_annex=True,
+        **digests,
     )
     issuance.seal_issue(scenario.staff, issue_id=issue.id, house=house)
     return issue

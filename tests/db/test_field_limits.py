@@ -91,7 +91,9 @@ def test_letter_is_issued_with_every_field_at_its_limit(app):
     db.run(signoffs.close_round, staff, round_id=round_.id)
     digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
     db.run(signoffs.countersign_letter, staff, round_id=round_.id, **digests)
-    reserved = db.run(issuance.reserve_issue, staff, letter_id=office.letter.id, house=installation)
+    reserved = db.run(
+        issuance.reserve_issue, staff, letter_id=office.letter.id, house=installation, accept_empty_annex=True
+    )
     issuance.seal_issue(staff, issue_id=reserved.id, house=installation)
     assert db.read(letters.get_issue, staff, reserved.id).sealed_at is not None
     roll = db.read(lambda session, _act: get_roll(session, round_.id), staff)

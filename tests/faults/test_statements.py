@@ -77,7 +77,12 @@ def test_use_cases_from_vote_to_issue_are_atomic_when_any_statement_fails(
             **digests,
         )
         run_with_failures(
-            "reserve", issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=installation
+            "reserve",
+            issuance.reserve_issue,
+            staff,
+            letter_id=scenario.letter_id,
+            house=installation,
+            accept_empty_annex=True,
         )
     print(f"{sum(counts.values())} statements failed, no partial commits: {counts}")
     assert all(count > 10 for count in counts.values())

@@ -55,6 +55,7 @@ class Case:
             frame_digest=view.frame_digest,
             house=self.house,
             entries=self.read_manifest() if manifest is None else manifest,
+            accept_empty_annex=True,
         )
 
     def seal(self):
@@ -150,6 +151,7 @@ def test_second_officer_and_issuer_must_see_a_withdrawal(case):
             letter_id=scenario.letter_id,
             house=case.house,
             entries=shown,
+            accept_empty_annex=True,
         )
 
 

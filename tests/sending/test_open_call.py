@@ -119,7 +119,13 @@ def countersign_by_keeping_name(app, desk, message):
     digests = {"revision_digest": desk.round.revision_digest, "frame_digest": desk.round.frame_digest}
     house = app.extensions["rensho-house"]
     assert db.run(
-        countersign_and_issue, desk.staff, round_id=desk.round.id, house=house, keep=[key], **digests
+        countersign_and_issue,
+        desk.staff,
+        round_id=desk.round.id,
+        house=house,
+        keep=[key],
+        accept_empty_annex=True,
+        **digests,
     )
 
 

@@ -85,6 +85,7 @@ class Campaign:
             self.staff,
             letter_id=self.scenario.letter_id,
             house=self.installation,
+            accept_empty_annex=True,
             **options,
         )
 

@@ -330,7 +330,9 @@ def _show_unsealed_letter(director: Director, letter_id: str) -> None:
 
     def reserve_without_sealing(session: Session, act: Actor) -> str:
         installation = director.site.app.extensions["rensho-house"]
-        issue = issuance.reserve_issue(session, act, letter_id=letter_id, house=installation)
+        issue = issuance.reserve_issue(
+            session, act, letter_id=letter_id, house=installation, accept_empty_annex=True
+        )
         seal_job = sa.update(Job).where(Job.key == issuance.get_seal_job_key(issue.id))
         session.execute(seal_job.values(run_at=act.at + timedelta(days=1)))  # The portal's worker is running.
         return issue.id

@@ -103,7 +103,13 @@ def reserved(database, make_scenario, installation):
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issue = db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     return scenario, issue
 
 
@@ -215,7 +221,13 @@ def test_bundle_exhibits_ignore_changes_made_after_the_round_opened(database, ma
     db.run(evidence.edit_exhibit, scenario.staff, exhibit_id=exhibits[0].id, addressee_only=False)
     scenario.carry(0, 1)
     scenario.countersign()
-    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issue = db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     app.make_worker(installation).drain(scenario.staff.at)
 
     def list_files(act):

@@ -199,7 +199,11 @@ class CheckedCampaign(History):
             if stage == "carried":
                 self.countersign(self.require)
             self.require(
-                issuance.reserve_issue, self.staff, letter_id=self.letter_id, house=self.installation
+                issuance.reserve_issue,
+                self.staff,
+                letter_id=self.letter_id,
+                house=self.installation,
+                accept_empty_annex=True,
             )
         elif stage != "reserved":
             return

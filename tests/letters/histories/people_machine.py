@@ -384,7 +384,9 @@ class PeopleMachine(CheckedSigners):
             self.require(signoffs.close_round, self.staff, round_id=view.id)
         digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
         self.require(signoffs.countersign_letter, self.staff, round_id=view.id, **digests)
-        self.require(issuance.reserve_issue, self.staff, letter_id=view.letter_id, house=house)
+        self.require(
+            issuance.reserve_issue, self.staff, letter_id=view.letter_id, house=house, accept_empty_annex=True
+        )
         with patch.object(issuance, "seal_pdf", lambda pdf, *_, **__: pdf):
             issue_id = db.fetch(letters.find_letter_issue, view.letter_id).id
             issuance.seal_issue(self.staff, issue_id=issue_id, house=house)

@@ -50,7 +50,13 @@ def archived(scenario, authorities, tmp_path):
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issue = db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     later = replace(scenario.staff, at=scenario.staff.at + archive.ARCHIVE_DELAY)
     archive.archive_issue(later, issue_id=issue.id, number=1, house=installation)
@@ -176,7 +182,13 @@ def test_letter_page_and_bundle_offer_the_archival_copy(site):  # noqa: F811
     scenario.open("2/3", deadline=scenario.staff.at + timedelta(days=20))
     scenario.carry(0, 1)
     scenario.countersign()
-    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issue = db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     page = f"/issues/{issue.id}"
     assert "Archival copy" not in site.get(scenario.staff, page)

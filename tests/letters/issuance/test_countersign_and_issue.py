@@ -48,6 +48,7 @@ def sign_and_issue(scenario, installation, act=None):
         revision_digest=scenario.round.revision_digest,
         frame_digest=scenario.round.frame_digest,
         house=installation,
+        accept_empty_annex=True,
     )
 
 
@@ -73,7 +74,13 @@ def test_countersign_and_issue_needs_an_officer_step_up_and_a_new_signature(scen
     scenario.countersign()
     assert sign_and_issue(scenario, installation) is None
     with pytest.raises(Forbidden):
-        db.run(issuance.reserve_issue, scenario.officers[0], letter_id=scenario.letter_id, house=installation)
+        db.run(
+            issuance.reserve_issue,
+            scenario.officers[0],
+            letter_id=scenario.letter_id,
+            house=installation,
+            accept_empty_annex=True,
+        )
 
 
 @pytest.mark.variation

@@ -48,7 +48,9 @@ def test_late_signer_approves_the_whole_file_and_the_supplement_cites_it(site, t
     scenario.round = db.run(close_round, staff, round_id=scenario.round.id)
     draft = preview.render_draft(staff, round_id=scenario.round.id, edition="public", house=house).pdf
     scenario.countersign()
-    issue = db.run(issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=house)
+    issue = db.run(
+        issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=house, accept_empty_annex=True
+    )
     issuance.seal_issue(staff, issue_id=issue.id, house=house)
     edition = db.read(get_issue, staff, issue_id=issue.id).editions[0]
     db.run(log.sign_checkpoint, staff, key=house.log_key)

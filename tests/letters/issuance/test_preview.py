@@ -80,7 +80,13 @@ def test_preview_matches_the_issued_letter_except_number_signature_and_watermark
     scenario.carry(0, 1)
     scenario.countersign()
     before = page_texts(render_preview(scenario, installation))
-    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issue = db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     with db.get_database().readers() as session:
         digest = session.scalar(sa.select(Edition.file_digest).where(Edition.edition == "addressee"))
@@ -151,7 +157,13 @@ def test_preview_is_rejected_for_ended_votes_unknown_editions_and_members(scenar
         render_preview(scenario, installation, act=scenario.signatories[scenario.member_ids[0]])
     scenario.carry(0, 1)
     scenario.countersign()
-    db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     with pytest.raises(Conflict, match="already has a reference number"):
         render_preview(scenario, installation)
 

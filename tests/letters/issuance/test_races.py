@@ -110,7 +110,13 @@ def make_final_actions(scenario, installation, rng):
         return scenario.countersign()
 
     def issue():
-        return db.run(issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=installation)
+        return db.run(
+            issuance.reserve_issue,
+            staff,
+            letter_id=scenario.letter_id,
+            house=installation,
+            accept_empty_annex=True,
+        )
 
     def seal():
         with db.get_database().sessions() as session:
@@ -143,7 +149,11 @@ def test_forty_concurrent_vote_and_issue_actions_yield_at_most_one_valid_letter(
     _run_ignoring_rejection(scenario.countersign)
     _run_ignoring_rejection(
         lambda: db.run(
-            issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation
+            issuance.reserve_issue,
+            scenario.staff,
+            letter_id=scenario.letter_id,
+            house=installation,
+            accept_empty_annex=True,
         )
     )
     issues, reserved, issued, editions, has_quorum = read_issue_state(database)
@@ -177,7 +187,13 @@ def test_forty_concurrent_issue_requests_yield_one_letter_number_and_log_entry(
     database, carried, installation
 ):
     def issue():
-        return db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=installation)
+        return db.run(
+            issuance.reserve_issue,
+            carried.staff,
+            letter_id=carried.letter_id,
+            house=installation,
+            accept_empty_annex=True,
+        )
 
     with Meeting(THREADS, patience=0.05).held():
         results = together(*[issue] * THREADS)
@@ -202,7 +218,11 @@ def withdrawal_against_issue(scenario, installation, *, patience=0.4):
     def issue():
         try:
             return db.run(
-                issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation
+                issuance.reserve_issue,
+                scenario.staff,
+                letter_id=scenario.letter_id,
+                house=installation,
+                accept_empty_annex=True,
             )
         finally:
             reserved.set()
@@ -248,7 +268,11 @@ def race_two_issues(scenario, installation, database, *, sabotaged=False):
 
     def issue():
         return db.run(
-            issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation
+            issuance.reserve_issue,
+            scenario.staff,
+            letter_id=scenario.letter_id,
+            house=installation,
+            accept_empty_annex=True,
         )
 
     with Meeting(2, UNLOCKED_TIMEOUT, before=LetterNumber).held() as meeting:
@@ -303,7 +327,13 @@ def insert_withdrawal(scenario):
 def test_quorum_is_recounted_when_the_letter_is_reserved(carried, database, installation):
     insert_withdrawal(carried)
     with pytest.raises(PortalError, match="quorum is no longer met"):
-        db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=installation)
+        db.run(
+            issuance.reserve_issue,
+            carried.staff,
+            letter_id=carried.letter_id,
+            house=installation,
+            accept_empty_annex=True,
+        )
     assert not read_issue_state(database)[0]
 
 
@@ -319,7 +349,13 @@ def test_without_the_recount_a_letter_would_go_out_without_its_quorum(
         return replace(real(session, round_id, at), reached=True)
 
     monkeypatch.setattr(tally, "get_verdict", always_reached)
-    db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=installation)
+    db.run(
+        issuance.reserve_issue,
+        carried.staff,
+        letter_id=carried.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     monkeypatch.undo()
     issues, *_, has_quorum = read_issue_state(database)
     assert len(issues) == 1
@@ -338,7 +374,13 @@ def test_concurrent_countersign_requests_by_one_officer_sign_once(database, make
 
 @pytest.mark.integration
 def test_sealing_a_sealed_letter_again_changes_nothing(carried, database, installation):
-    issue = db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=installation)
+    issue = db.run(
+        issuance.reserve_issue,
+        carried.staff,
+        letter_id=carried.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     issuance.seal_issue(carried.staff, issue_id=issue.id, house=installation)
     first = db.read(service.get_issue, carried.staff, issue.id)
     issuance.seal_issue(carried.staff, issue_id=issue.id, house=installation)

@@ -29,7 +29,13 @@ def reserved(database, make_scenario, installation):
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     return scenario
 
 
@@ -66,6 +72,12 @@ def test_issuing_again_requeues_a_permanently_failed_seal_job(reserved, installa
     at = reserved.staff.at + timedelta(hours=1)
     worker.drain(at)
     assert get_issue_state() is IssueState.reserved
-    db.run(issuance.reserve_issue, reserved.staff, letter_id=reserved.letter_id, house=installation)
+    db.run(
+        issuance.reserve_issue,
+        reserved.staff,
+        letter_id=reserved.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     worker.drain(at)
     assert get_issue_state() is IssueState.sealed

@@ -16,6 +16,12 @@ def test_reserving_moves_to_the_letter_stage_and_the_move_may_be_repeated(databa
     scenario.open("2")
     scenario.carry(0, 1)
     scenario.countersign()
-    db.run(reserve_issue, staff, letter_id=scenario.letter_id, house=open_test_installation(tmp_path))
+    db.run(
+        reserve_issue,
+        staff,
+        letter_id=scenario.letter_id,
+        house=open_test_installation(tmp_path),
+        accept_empty_annex=True,
+    )
     assert db.read(campaigns.get_campaign, staff, scenario.campaign_id).stage is stage
     assert db.run(campaigns.move_stage, staff, campaign_id=scenario.campaign_id, stage=stage).stage is stage

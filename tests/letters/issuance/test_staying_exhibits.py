@@ -140,7 +140,10 @@ def test_follow_up_asks_only_about_a_new_exhibit_which_staff_must_share_first(ca
     with pytest.raises(Conflict, match="Exhibit 6 may show"):
         case.reserve()
     letter = {"letter_id": case.scenario.letter_id, "house": case.installation}
-    assert db.run(reserve_issue, case.staff, **letter, keep=[question.target]).state == "reserved"
+    assert (
+        db.run(reserve_issue, case.staff, **letter, keep=[question.target], accept_empty_annex=True).state
+        == "reserved"
+    )
 
 
 @pytest.mark.integration

@@ -74,7 +74,13 @@ def test_correction_during_the_vote_appears_in_the_record_and_certificate(databa
     scenario.round = db.run(signoffs.close_round, later, round_id=scenario.round.id)
     scenario.countersign()
     installation = open_test_installation(tmp_path)
-    issue = db.run(issuance.reserve_issue, later, letter_id=scenario.letter_id, house=installation)
+    issue = db.run(
+        issuance.reserve_issue,
+        later,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     record = db.read(letters.get_full_record, scenario.staff, issue.id)
     (item,) = record["counted"]["amendments"]
     assert (item["before"], item["after"]) == (amendment.before_digest, record["revision"]["digest"])
@@ -92,7 +98,13 @@ def test_vote_summary_is_in_the_record_and_certificate_but_not_the_editions(
     scenario.carry()
     scenario.countersign()
     installation = open_test_installation(tmp_path)
-    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issue = db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     record = db.read(letters.get_full_record, scenario.staff, issue.id)
     summary = record["counted"]
     assert summary["approvals"][-1]["standing"] == record["quorum"]["tally"]["approved"] == 3
@@ -119,6 +131,7 @@ def test_certificate_lists_the_answer_and_signer_of_every_member_on_the_roll(
         scenario.staff,
         letter_id=scenario.letter_id,
         house=open_test_installation(tmp_path),
+        accept_empty_annex=True,
     )
     record = db.read(letters.get_full_record, scenario.staff, issue.id)
     text, japanese = (

@@ -204,7 +204,13 @@ def test_no_number_is_reserved_for_a_letter_with_an_unprintable_officer_name(car
     carried.countersign()
     installation = open_test_installation(tmp_path / "installation")
     with pytest.raises(PortalError, match=r"U\+20000.*花子𠀀"):
-        db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=installation)
+        db.run(
+            issuance.reserve_issue,
+            carried.staff,
+            letter_id=carried.letter_id,
+            house=installation,
+            accept_empty_annex=True,
+        )
     assert (
         db.read(
             lambda session, _act: session.scalar(sa.text("SELECT count(*) FROM letter_number")), carried.staff

@@ -64,7 +64,12 @@ def issue_open_vote(app, scenario, **later):
         app.extensions["rensho-house"],
     )
     issue = db.run(
-        issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=installation, accept_overdue=True
+        issuance.reserve_issue,
+        staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_overdue=True,
+        accept_empty_annex=True,
     )
     issuance.seal_issue(staff, issue_id=issue.id, house=installation)
     db.run(log.sign_checkpoint, staff, key=installation.log_key)

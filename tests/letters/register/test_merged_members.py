@@ -40,7 +40,13 @@ def issue_letter(scenario, installation, *signers, unnamed=()):
         scenario.sign(number, consents={**CONSENTS, "naming": "unnamed"})
     scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
     scenario.countersign()
-    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issue = db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     return issue, receipts
 

@@ -23,7 +23,9 @@ def issued(scenario, installation, days):
     scenario.carry()
     scenario.countersign()
     act = scenario.at(scenario.staff, AT + timedelta(days=days))
-    issue = db.run(issuance.reserve_issue, act, letter_id=scenario.letter_id, house=installation)
+    issue = db.run(
+        issuance.reserve_issue, act, letter_id=scenario.letter_id, house=installation, accept_empty_annex=True
+    )
     issuance.seal_issue(act, issue_id=issue.id, house=installation)
     return db.read(service.get_issue, act, issue.id)
 

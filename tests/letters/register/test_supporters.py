@@ -147,7 +147,13 @@ def test_letter_with_only_supporters_is_sealed_and_claims_no_quorum(app, make_sc
     scenario.support("Tide Guild")
     scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
     scenario.countersign()
-    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issue = db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     record = db.read(letters.get_full_record, scenario.staff, issue.id)
     assert record["signatories"]["total"] == 0
@@ -189,6 +195,7 @@ def test_queries_to_issue_bundle_and_withdraw_do_not_grow_with_supporters(app, m
                 scenario.officers[0],
                 round_id=round_id,
                 house=installation,
+                accept_empty_annex=True,
                 **digests,
             )
             issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)

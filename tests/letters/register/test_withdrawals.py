@@ -37,7 +37,13 @@ def reserve_letter(scenario, installation):
     scenario.sign(4, "decline", reason="No.")
     scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
     scenario.countersign()
-    return db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    return db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
 
 
 @pytest.fixture
@@ -64,6 +70,7 @@ def test_withdrawal_after_numbering_leaves_the_record_and_tally_unchanged(scenar
         scenario.at(scenario.staff, LATER),
         letter_id=scenario.letter_id,
         house=installation,
+        accept_empty_annex=True,
     )
     assert (again.id, again.reference) == (issue.id, issue.reference)
     assert db.read(service.get_full_record, scenario.staff, issue.id) == record

@@ -296,7 +296,9 @@ def run_seal_job(scenario, tsa, tmp_path):
     scenario.carry(0, 1)
     scenario.countersign()
     act = scenario.staff
-    issue = db.run(issuance.reserve_issue, act, letter_id=scenario.letter_id, house=installation)
+    issue = db.run(
+        issuance.reserve_issue, act, letter_id=scenario.letter_id, house=installation, accept_empty_annex=True
+    )
     worker = app.make_worker(installation)
 
     def run(seconds):

@@ -183,7 +183,13 @@ def test_a_letter_is_issued_only_while_its_seal_is_not_revoked(scenario, ca, tmp
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issue = db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     ca.revoked = {ca.seal.serial_number}
     with pytest.raises(SealKeyError, match="revoked"):
         issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)

@@ -137,7 +137,11 @@ def issue_with_authorities(scenario, tmp_path):
         scenario.carry(0, 1)
         scenario.countersign()
         view = db.run(
-            issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation
+            issuance.reserve_issue,
+            scenario.staff,
+            letter_id=scenario.letter_id,
+            house=installation,
+            accept_empty_annex=True,
         )
         issuance.seal_issue(scenario.staff, issue_id=view.id, house=installation)
         with db.get_database().readers() as session:

@@ -28,7 +28,11 @@ def test_letter_verifies_if_the_log_key_is_rotated_between_reserving_and_sealing
     scenario.carry(0, 1)
     scenario.countersign()
     issue = db.run(
-        issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=old_installation
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=old_installation,
+        accept_empty_annex=True,
     )
     seed = old_installation.settings.keys_dir / "log.seed"
     rotate_log_key(seed, old_installation.log_key.origin)
@@ -51,7 +55,13 @@ def test_old_letter_verifies_online_and_offline_after_key_rotation(scenario, tmp
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    reservation = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=old)
+    reservation = db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=old,
+        accept_empty_annex=True,
+    )
     issuance.seal_issue(scenario.staff, issue_id=reservation.id, house=old)
     db.run(log.sign_checkpoint, scenario.staff, key=old.log_key)
 

@@ -44,7 +44,13 @@ def carry_and_issue(scenario, installation: Installation) -> None:
         installation.files.put(str(exhibit.number).encode())  # The scenario stores only the digest.
     scenario.carry(answers_checked=True)  # After a recovery, staff must confirm this.
     scenario.countersign()
-    db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     worker = app.make_worker(installation)
     worker._schedule = ()
     while worker.run_once(scenario.staff.at):

@@ -75,7 +75,13 @@ def issued(database, make_scenario, installation):
 
 
 def reserve(scenario, house):
-    return db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=house)
+    return db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=house,
+        accept_empty_annex=True,
+    )
 
 
 def test_only_a_long_unclean_stop_of_a_public_portal_starts_a_hold(scenario, installation):

@@ -259,7 +259,11 @@ def test_recovery_voids_a_reference_number_that_was_being_sealed(
     scenario.carry()
     scenario.countersign()
     reserved = db.run(
-        issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
     )
     result = recover(
         back_up(database, installation, tmp_path / "night.zip"), create_empty_installation("sqlite")

@@ -95,7 +95,9 @@ class Host:
         scenario.round = db.run(signoffs.close_round, staff, round_id=scenario.round.id, answers_checked=True)
         scenario.countersign()
         house = open_installation(self.settings)
-        issue = db.run(issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=house)
+        issue = db.run(
+            issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=house, accept_empty_annex=True
+        )
         wait_until(lambda: db.read(letters.get_issue, staff, issue.id).state == "sealed")
         wait_until(is_log_signed)
         edition = db.read(letters.get_issue, staff, issue.id).editions[0]

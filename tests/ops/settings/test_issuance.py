@@ -44,7 +44,13 @@ def issue_id(scenario, installation) -> str:
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    return db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation).id
+    return db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    ).id
 
 
 def install_seal(installation, name: str):

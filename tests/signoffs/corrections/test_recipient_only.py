@@ -139,7 +139,13 @@ class Letter:
         """Return the recipient's edition: its addressee, and its record and schedule as text."""
         self.scenario.countersign()
         act = self.tick()
-        issue = db.run(issuance.reserve_issue, act, letter_id=self.scenario.letter_id, house=house)
+        issue = db.run(
+            issuance.reserve_issue,
+            act,
+            letter_id=self.scenario.letter_id,
+            house=house,
+            accept_empty_annex=True,
+        )
         issuance.seal_issue(act, issue_id=issue.id, house=house)
         editions = db.read(letters.get_issue, act, issue.id).editions
         edition = next(one for one in editions if one.edition == "addressee")

@@ -207,7 +207,11 @@ def test_letter_and_supplement_are_corrected_but_receipts_are_not(scenario, tmp_
     scenario.round = db.run(signoffs.close_round, later, round_id=view.id)
     scenario.countersign()
     issue = db.run(
-        issuance.reserve_issue, later, letter_id=view.letter_id, house=open_test_installation(tmp_path)
+        issuance.reserve_issue,
+        later,
+        letter_id=view.letter_id,
+        house=open_test_installation(tmp_path),
+        accept_empty_annex=True,
     )
     record = db.read(letters.get_full_record, later, issue.id)
     assert record["addressee"]["address"] == ADDRESS

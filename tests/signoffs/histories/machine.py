@@ -274,7 +274,12 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         if self.list_counted(len(self.round_ids) - 1, "waits"):
             expected_errors.add(CONFLICT)
         result = self.attempt(
-            expected_errors, issuance.reserve_issue, self.staff, letter_id=letter_id, house=self.installation
+            expected_errors,
+            issuance.reserve_issue,
+            self.staff,
+            letter_id=letter_id,
+            house=self.installation,
+            accept_empty_annex=True,
         )
         if result:
             self.model.issue()

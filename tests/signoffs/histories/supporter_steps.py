@@ -215,6 +215,7 @@ class SupporterRules(BaseCampaignMachine):
                 revision_digest=view.revision_digest,
                 frame_digest=view.frame_digest,
                 house=installation,
+                accept_empty_annex=True,
             )
         issuance.seal_issue(self.staff, issue_id=supplement.id, house=installation)
         after = db.read(letters.get_addenda, self.staff, issue_id=issue_id, name="addressee")

@@ -180,7 +180,13 @@ def test_go_verifier_accepts_issued_letter_and_rejects_tampering(verifier_path, 
     scenario.open("2/3", officers_needed=1)
     scenario.carry(0, 1)
     scenario.countersign()
-    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issue = db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     db.run(log.sign_checkpoint, scenario.staff, key=installation.log_key)
     proof = db.read(lambda session, _act: get_log_proof(session, issue.id), scenario.staff)

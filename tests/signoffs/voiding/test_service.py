@@ -163,7 +163,13 @@ def test_letter_omits_voided_company_and_certificate_gives_reason(scenario, tmp_
     scenario.countersign()
     void(scenario, get_answer(scenario, 0))
     installation = open_test_installation(tmp_path)
-    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issue = db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
     record = db.read(letters.get_full_record, scenario.staff, issue.id)
     for edition in EditionKind:
         projected = json.dumps(project_record(record, edition, [])[0])
