@@ -38,6 +38,7 @@ RECEIPT_KINDS = {
     "71ec6a8c": ("approve", "unnamed", "supporter", "recorded"),
     "581f2aac": ("approve", "abstain", "unnamed", "supporter"),
     "b9495e4d": ("abstain", "unnamed", "supporter", "shortened"),
+    "aadad93d": ("approve", "unnamed", "supporter"),
 }
 
 
@@ -84,6 +85,7 @@ def test_every_release_has_a_baseline_with_receipts():
             "71ec6a8c",
             "581f2aac",
             "b9495e4d",
+            "aadad93d",
         }
     )
 
