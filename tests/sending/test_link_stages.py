@@ -177,7 +177,7 @@ def test_answer_submitted_after_recirculation_is_redisplayed(app, letter):
 @pytest.mark.variation
 def test_link_stored_by_version_0_2_opens_the_latest_round(app, letter):
     letter.send()
-    execute(sa.update(SignatureRequest).values(letter_id=None, link_id=None))
+    execute(sa.update(SignatureRequest).values(is_per_round=True, link_id=None))
     execute(sa.update(SignatureLink).values(sent_at=None))
     jane = Visitor(app)
     assert "keep the fees" in jane.text

@@ -38,7 +38,6 @@ from portal.signoffs.receipts.document import DisplayedDigests, get_printed_pers
 from portal.signoffs.requests import codes
 from portal.signoffs.requests import links as personal_links
 from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.requests.stage import get_letter_id
 from portal.signoffs.rounds.queries import build_round_view, get_round_row, list_letter_rounds
 from portal.signoffs.sign_on import links, names
 from portal.signoffs.sign_on.models import REQUEST_CONFIRMED, RequestState, SignOnLink, SignOnRequest
@@ -263,7 +262,7 @@ def _find_signature_request(session: Session, act: Actor, row: SignOnRequest) ->
     )
     campaign_id = drafting.load_letter(session, row.letter_id).campaign_id
     for signer in session.scalars(query.order_by(SignatureRequest.sent_at.desc())):
-        letter = drafting.load_letter(session, get_letter_id(session, signer))
+        letter = drafting.load_letter(session, signer.letter_id)
         if letter.campaign_id == campaign_id and personal_links.is_valid(session, act, signer):
             return signer
     return None

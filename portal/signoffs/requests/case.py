@@ -25,7 +25,6 @@ from portal.signoffs.requests.models import (
 from portal.signoffs.requests.stage import (
     Stage,
     build_round_stage,
-    get_letter_id,
     get_request_stage,
     get_stage,
 )
@@ -136,7 +135,7 @@ def find_bypassed_letter_id(
     session: Session, at: datetime, row: SignatureRequest, stage: Stage
 ) -> str | None:
     """Return the request's own letter if *stage* is open and is neither that letter nor its supplement."""
-    letter_id = get_letter_id(session, row)
+    letter_id = row.letter_id
     if letter_id == stage.letter_id or not stage.is_open(at):
         return None
     return None if _is_supplement_of(stage, get_request_stage(session, row)) else letter_id
@@ -144,7 +143,7 @@ def find_bypassed_letter_id(
 
 def get_letter_request(session: Session, row: SignatureRequest, letter_id: str) -> SignatureRequest:
     """Return the same person's request for another letter of the case, or *row* if there is none."""
-    if letter_id == get_letter_id(session, row):
+    if letter_id == row.letter_id:
         return row
     query = sa.select(SignatureRequest).where(
         is_for_letter(letter_id),

@@ -46,7 +46,7 @@ from portal.signoffs.requests.models import (
     is_only_for_works,
 )
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, SIGNER_FIELDS, get_details
-from portal.signoffs.requests.stage import Stage, awaits_answer, get_letter_id, get_request_stage
+from portal.signoffs.requests.stage import Stage, awaits_answer, get_request_stage
 from portal.signoffs.rounds.frame import list_changed_parts
 
 MAX_MESSAGE: Final = 2_000
@@ -125,7 +125,7 @@ def find_replaced(session: Session) -> tuple[str, str] | None:
     """Return the letter and member ids of a request that an earlier version replaced without revoking."""
     query = sa.select(SignatureRequest).where(SignatureRequest.revoked_at.is_(None), ~HAS_ENDED, ~IS_CURRENT)
     row = session.scalar(query.limit(1))
-    return (get_letter_id(session, row), row.member_id) if row else None
+    return (row.letter_id, row.member_id) if row else None
 
 
 def hand_over_replaced(session: Session, act: Actor) -> bool:
@@ -163,7 +163,7 @@ def send_requests(
         if not row.is_copy:
             _end_other_signers(session, act, in_case, row)
             _hand_over(session, act, in_case, row)
-        on_letter = [old for old in in_case if not old.revoked_at and _is_same_task(session, old, row)]
+        on_letter = [old for old in in_case if not old.revoked_at and _is_same_task(old, row)]
         old = on_letter[-1] if on_letter else None
         if old is None or not _can_continue(old, row):
             _revoke_all(session, act, on_letter)
@@ -371,10 +371,10 @@ def _revoke_all(session: Session, act: Actor, rows: Sequence[SignatureRequest]) 
         revoke(session, act, row)
 
 
-def _is_same_task(session: Session, old: SignatureRequest, row: SignatureRequest) -> bool:
+def _is_same_task(old: SignatureRequest, row: SignatureRequest) -> bool:
     is_same_role = (old.member_id, old.for_works, old.is_copy) == (row.member_id, row.for_works, row.is_copy)
     is_same_reader = not row.is_copy or old.email_key == row.email_key
-    return is_same_role and is_same_reader and get_letter_id(session, old) == row.letter_id
+    return is_same_role and is_same_reader and old.letter_id == row.letter_id
 
 
 def _end_other_signers(
@@ -398,14 +398,14 @@ def _hand_over(
 
     Returns the new requests by the ids of those that they replace. Sends no email.
     """
-    latest = _select_latest(session, [old for old in existing if not old.for_works])
-    revoked = [old for old in latest if old.revoked_at and not _is_same_task(session, old, row)]
+    latest = _select_latest([old for old in existing if not old.for_works])
+    revoked = [old for old in latest if old.revoked_at and not _is_same_task(old, row)]
     person = {name: getattr(row, name) for name in _PERSON_COLUMNS}
     return repeat_requests(session, act, revoked, for_works=False, **person)
 
 
-def _select_latest(session: Session, rows: Sequence[SignatureRequest]) -> list[SignatureRequest]:
-    return list({(get_letter_id(session, row), row.member_id): row for row in rows}.values())
+def _select_latest(rows: Sequence[SignatureRequest]) -> list[SignatureRequest]:
+    return list({(row.letter_id, row.member_id): row for row in rows}.values())
 
 
 def repeat_requests(
@@ -424,7 +424,7 @@ def repeat_requests(
             comments_due=old.comments_due,
             **columns,
         )
-        for old in _select_latest(session, revoked)
+        for old in _select_latest(revoked)
     }
     if repeated:
         _store(session, act, list(repeated.values()))

@@ -17,7 +17,7 @@ from portal.notifications.failures.resend import FailedEmail
 from portal.signoffs.models import Round
 from portal.signoffs.requests import dispatch, links
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
-from portal.signoffs.requests.stage import awaits_answer, get_letter_id, lock_stage
+from portal.signoffs.requests.stage import awaits_answer, lock_stage
 from portal.signoffs.rounds.queries import build_round_view
 
 _OPEN_ROUND_TEMPLATES: Final = frozenset(name for name, email in EMAILS.items() if email.needs_open_round)
@@ -55,7 +55,7 @@ def reissue_request_email(session: Session, act: Actor, email: FailedEmail) -> b
     if link is None:
         return False
     row = session.get_one(SignatureRequest, link.request_id)
-    stage = lock_stage(session, get_letter_id(session, row), row.member_id)
+    stage = lock_stage(session, row.letter_id, row.member_id)
     row = db.lock_row(session, SignatureRequest, row.id)
     link_ids = session.scalars(sa.select(SignatureLink.id).where(SignatureLink.request_id == row.id)).all()
     statuses = outbox.get_message_statuses(session, keys=map(links.get_message_key, link_ids))

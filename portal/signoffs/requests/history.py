@@ -11,7 +11,6 @@ from sqlalchemy.orm import Session
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.invitations.joining import list_corrected_contacts
-from portal.signoffs.models import Round
 from portal.signoffs.requests.models import HAS_ENDED, LETTERS, SignatureLink, SignatureRequest, is_for_case
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, SIGNER_FIELDS
 
@@ -106,8 +105,7 @@ def _list_requests(session: Session, member_ids: Collection[str]) -> Sequence[An
     query = (
         sa.select(row.member_id, row.email_key, *(getattr(row, key) for key in SIGNER_FIELDS))
         .add_columns(row.may_have_title, row.suggested_title, LETTERS.c.campaign_id)
-        .outerjoin_from(row, Round, Round.id == row.round_id)
-        .join(LETTERS, LETTERS.c.id == sa.func.coalesce(row.letter_id, Round.letter_id))
+        .join_from(row, LETTERS, LETTERS.c.id == row.letter_id)
         .where(~row.for_works, row.member_id.in_(member_ids))
     )
     return session.execute(query.order_by(row.id)).all()

@@ -18,16 +18,14 @@ class SignatureRequest(Base):
     open all its letters, and end together. Select them with `IS_CURRENT`.
 
     It lasts through every stage of the letter. ``round_id``, ``message`` and ``sent_*`` describe the last
-    time that it was sent. Version 0.2 wrote one row per round and no ``letter_id``, so select with
-    `is_for_letter`, and expect several current rows for the same person.
+    time that it was sent. Version 0.2 wrote one row per round, so expect several current rows for the same
+    person.
     """
 
     __tablename__ = "signature_request"
 
     id: Mapped[str] = mapped_column(Id, primary_key=True)
-    letter_id: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("letter.id"), comment="null if only the round names the letter"
-    )
+    letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"))
     round_id: Mapped[str | None] = mapped_column(Id, comment="null while comments are requested")
     member_id: Mapped[str] = mapped_column(Id, index=True)
     for_works: Mapped[bool] = mapped_column(comment="true: may provide the works list, but not sign")
@@ -35,6 +33,9 @@ class SignatureRequest(Base):
         server_default=sa.false(),
         default=False,
         comment="a colleague who is copied; for_works is then true as well",
+    )
+    is_per_round: Mapped[bool] = mapped_column(
+        server_default=sa.false(), comment="written by 0.2, which stored a request for each round of a letter"
     )
     name: Mapped[str] = mapped_column(sa.String(200))
     email: Mapped[str] = mapped_column(sa.String(320))
@@ -87,8 +88,8 @@ class SignatureRequest(Base):
             "member_id",
             "for_works",
             unique=True,
-            sqlite_where=sa.text("revoked_at IS NULL AND NOT is_copy"),
-            postgresql_where=sa.text("revoked_at IS NULL AND NOT is_copy"),
+            sqlite_where=sa.text("revoked_at IS NULL AND NOT is_copy AND NOT is_per_round"),
+            postgresql_where=sa.text("revoked_at IS NULL AND NOT is_copy AND NOT is_per_round"),
         ),
         sa.Index(
             "uq_signature_request_copy",
@@ -109,8 +110,7 @@ def is_only_for_works(row: SignatureRequest) -> bool:
 
 def is_for_letter(letter_id: str | sa.ScalarSelect[str]) -> sa.ColumnElement[bool]:
     """Return the condition that a request belongs to the letter."""
-    rounds = sa.select(Round.id).where(Round.letter_id == letter_id).correlate(None)
-    return sa.or_(SignatureRequest.letter_id == letter_id, SignatureRequest.round_id.in_(rounds))
+    return SignatureRequest.letter_id == letter_id
 
 
 def is_for_round(round_id: str) -> sa.ColumnElement[bool]:
@@ -132,19 +132,11 @@ def select_case_letters(campaign_id: str) -> sa.Select[str]:
 
 def is_for_case(campaign_id: str) -> sa.ColumnElement[bool]:
     """Return the condition that a request belongs to a letter of the campaign."""
-    letter_ids = select_case_letters(campaign_id)
-    rounds = sa.select(Round.id).where(Round.letter_id.in_(letter_ids)).correlate(None)
-    return sa.or_(SignatureRequest.letter_id.in_(letter_ids), SignatureRequest.round_id.in_(rounds))
-
-
-def _select_letter(request: sa.FromClause) -> sa.ColumnElement[str]:
-    rounds = Round.__table__.alias()
-    query = sa.select(rounds.c.letter_id).where(rounds.c.id == request.c.round_id).correlate_except(rounds)
-    return sa.func.coalesce(request.c.letter_id, query.scalar_subquery())
+    return SignatureRequest.letter_id.in_(select_case_letters(campaign_id))
 
 
 def _select_case(request: sa.FromClause) -> sa.ScalarSelect[str]:
-    query = sa.select(LETTERS.c.campaign_id).where(LETTERS.c.id == _select_letter(request))
+    query = sa.select(LETTERS.c.campaign_id).where(LETTERS.c.id == request.c.letter_id)
     return query.correlate_except(LETTERS).scalar_subquery()
 
 
@@ -161,7 +153,7 @@ def _is_replaced() -> sa.ColumnElement[bool]:
         ~row.c.is_copy,
         signer.c.id < row.c.id,
         signer.c.revoked_at.is_(None),
-        _select_letter(signer) == _select_letter(row),
+        signer.c.letter_id == row.c.letter_id,
     )
     merge = sa.select(_MERGED).where(_MERGED.c.member_id == row.c.member_id).correlate_except(_MERGED)
     merged_into = merge.with_only_columns(_MERGED.c.into_id).scalar_subquery()

@@ -17,7 +17,6 @@ from portal.members.people.appointments import clear_appointee
 from portal.signoffs.requests import dispatch
 from portal.signoffs.requests.former_signers import filter_kept_requests, filter_own_requests
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_only_for_works
-from portal.signoffs.requests.stage import get_letter_id
 
 
 def revoke_user_requests(session: Session, act: Actor, seat: SeatView) -> None:
@@ -43,7 +42,7 @@ def revoke_user_requests(session: Session, act: Actor, seat: SeatView) -> None:
         return
     by_case = defaultdict(list)
     for row in session.scalars(query).all():
-        by_case[load_letter(session, get_letter_id(session, row)).campaign_id].append(row)
+        by_case[load_letter(session, row.letter_id).campaign_id].append(row)
     for campaign_id in sorted(by_case):
         current = dispatch.lock_case(session, act, campaign_id, [seat.member_id])[seat.member_id]
         own = [row for row in filter_own_requests(by_case[campaign_id], seat) if not row.revoked_at]

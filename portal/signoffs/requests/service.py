@@ -52,7 +52,6 @@ from portal.signoffs.requests.stage import (
     Stage,
     build_draft_stage,
     build_round_stage,
-    get_letter_id,
     lock_stage,
 )
 from portal.signoffs.rounds.frame import get_campaign_assurance
@@ -504,7 +503,7 @@ def renew_link(session: Session, act: Actor, *, token: str, secrets: Secrets = (
     `NotFound` as `get_renewal` does, and `RateLimitExceeded`.
     """
     row = _get_renewable_request(session, act.at, token, secrets)
-    stage = lock_stage(session, get_letter_id(session, row), row.member_id)
+    stage = lock_stage(session, row.letter_id, row.member_id)
     if row not in dispatch.lock_current(session, stage.letter_id, [row.member_id]):
         raise NotFound
     limits = rate_limits.get_rate_limits("link-email", act, request=row.id)
@@ -529,7 +528,7 @@ def _get_current_request(session: Session, token: str, secrets: Secrets) -> Sign
         _, request_id = tokens.read_download_token(secrets, token)
     old = session.get(SignatureRequest, request_id) if request_id else None
     if old is not None:
-        letter = drafting.load_letter(session, get_letter_id(session, old))
+        letter = drafting.load_letter(session, old.letter_id)
         current = session.scalars(dispatch.select_in_case(session, letter.campaign_id, old.member_id))
         for row in reversed(current.all()):
             is_same = is_only_for_works(row) == is_only_for_works(old) and dispatch.is_same_person(row, old)

@@ -30,7 +30,7 @@ from portal.signoffs.rounds.frame import (
     restrict_to_supporter,
 )
 from portal.signoffs.rounds.outstanding import list_withdrawn_ids
-from portal.signoffs.rounds.queries import build_round_view, get_round_row, list_letter_rounds
+from portal.signoffs.rounds.queries import build_round_view, list_letter_rounds
 
 
 @dataclass(frozen=True)
@@ -74,14 +74,9 @@ class Stage:
         return self.round.accepts_answers(at) if self.round else self.takes_comments
 
 
-def get_letter_id(session: Session, row: SignatureRequest) -> str:
-    """Return the id of the request's letter."""
-    return row.letter_id or get_round_row(session, row.round_id or "").letter_id
-
-
 def get_request_stage(session: Session, row: SignatureRequest) -> Stage:
     """Return the stage of the request's own letter."""
-    return get_stage(session, get_letter_id(session, row), row.member_id)
+    return get_stage(session, row.letter_id, row.member_id)
 
 
 @db.cached_query

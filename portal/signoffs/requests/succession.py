@@ -15,7 +15,6 @@ from portal.members.member_merge import list_company_ids
 from portal.members.people.replacement import AccountChoice
 from portal.signoffs.requests import endings, overview, service
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest
-from portal.signoffs.requests.stage import get_letter_id
 
 
 def find_other_cases(
@@ -31,9 +30,7 @@ def find_other_cases(
         IS_CURRENT,
     )
     views = [
-        overview.get_signer(
-            session, act, round_id=None, letter_id=get_letter_id(session, row), member_id=row.member_id
-        )
+        overview.get_signer(session, act, round_id=None, letter_id=row.letter_id, member_id=row.member_id)
         for row in session.scalars(query.order_by(SignatureRequest.id)).all()
     ]
     return {

@@ -64,7 +64,6 @@ def test_upgrade_ends_links_and_emails_of_signers_removed_since_they_were_asked(
     remove(update_user(vote, 0, removed))
     remove(update_user(vote, 1, asked_later), days=-1)
     update_user(vote, 2, active)
-    execute(sa.update(SignatureRequest).values(letter_id=None))  # As in version 0.2.
     upgrade()
     assert select(SignatureRequest.email, IS_CURRENT) == {asked_later, active}
     queued = select(Message.recipient, Message.state == "queued", Message.template == "signoffs/request")
