@@ -44,7 +44,6 @@ from portal.letters.register.readers import configure_delivery_check
 from portal.members import service as members
 from portal.members.invitations.answers import SsoRegistryAdapter
 from portal.members.invitations.reminders import reissue_invitation_email
-from portal.members.people.signers import get_company_signers
 from portal.members.registry.branding import load_branding
 from portal.members.seats.service import configure_request_revocation
 from portal.notifications import delivery, mailer, outbox
@@ -94,7 +93,6 @@ def create_hooks(installation: Installation) -> Hooks:
         check_draft=partial(check_draft, installation),
         has_stored_mail_server=stored_settings.has_stored_mail_server,
         has_mail_worked=mail_check.has_worked,
-        get_current_signers=get_company_signers,
     )
 
 

@@ -36,7 +36,7 @@ class Hold:
     is_confirmed: bool = False
 
 
-def find_hold(session: Session, _act: object = None) -> Hold | None:
+def find_hold(session: Session) -> Hold | None:
     """Return the current hold, if any."""
     row = db.first_or_none(_select_hold(session))
     return row and Hold(*row)

@@ -466,13 +466,7 @@ def build_consistency_proof(session: Session, old: int, new: int) -> Sequence[by
 
 
 def list_log_entries(
-    session: Session,
-    act: Actor,
-    *,
-    before: int | None = None,
-    limit: int = 50,
-    kind: str | None = None,
-    subject: str | None = None,
+    session: Session, act: Actor, *, before: int | None = None, limit: int = 50, kind: str | None = None
 ) -> tuple[AuditEntry, ...]:
     """Return up to *limit* entries (at most 500) below position *before*, newest first. Staff only."""
     require_permission(act, Permission.log_read)
@@ -481,8 +475,6 @@ def list_log_entries(
         query = query.where(LogEntry.position < before)
     if kind is not None:
         query = query.where(LogEntry.kind == kind)
-    if subject is not None:
-        query = query.where(LogEntry.subject == subject)
     return tuple(_to_audit_entry(row) for row in session.scalars(query))
 
 

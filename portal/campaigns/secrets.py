@@ -29,28 +29,20 @@ from portal.members.member_merge import list_company_ids, map_merged_ids
 
 
 def find_secrets(
-    session: Session,
-    campaign_id: str,
-    value: Any,
-    *,
-    reader_id: str | None = None,
-    is_public: bool = False,
-    is_title: bool = False,
-    is_exhibit: bool = False,
+    session: Session, campaign_id: str, value: Any, *, is_title: bool = False, is_exhibit: bool = False
 ) -> list[Mention]:
-    """Return the passages of a string or JSON *value* that may reveal a secret.
-
-    *reader_id* is the only company that will read it, if any. A text may repeat the titles and sentences of
-    the letters that were sent for signature or, if it *is_public*, sealed, and of staff's exhibits in a
-    public edition. See also `TermIndex.find` and `list_terms`.
-    """
-    search = SecretSearch(session, campaign_id, reader_id, is_public=is_public, is_exhibit=is_exhibit)
-    return search.find(value, is_title=is_title)
+    """Return the passages of a string or JSON *value* that may reveal a secret. See `SecretSearch`."""
+    return SecretSearch(session, campaign_id, is_exhibit=is_exhibit).find(value, is_title=is_title)
 
 
 @dataclass(frozen=True)
 class SecretSearch:
-    """`find_secrets` for several texts. It reads the secrets once, so do not keep it across a change."""
+    """A search of texts for secrets. It reads the secrets once, so do not keep it across a change.
+
+    *reader_id* is the only company that will read them, if any. A text may repeat the titles and sentences of
+    the letters that were sent for signature or, if it *is_public*, sealed, and of staff's exhibits in a
+    public edition. See also `TermIndex.find` and `list_terms`.
+    """
 
     session: Session
     campaign_id: str

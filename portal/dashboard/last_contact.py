@@ -101,13 +101,10 @@ class LastContact:
 NO_CONTACT: Final = LastContact(None, PROGRESS_LABELS[MemberProgress.planned][0], MemberProgress.planned)
 
 
-def get_last_contacts(
-    session: Session, act: Actor, board: CampaignBoard, lines: Sequence[BoardRow] | None = None
-) -> Mapping[str, LastContact]:
-    """Return the last contact by member id, for *lines* or the whole board, in a fixed number of queries."""
+def get_last_contacts(session: Session, act: Actor, board: CampaignBoard) -> Mapping[str, LastContact]:
+    """Return the last contact of each row by member id, in a fixed number of queries."""
     require_permission(act, Permission.board_read)
-    lines = board.lines if lines is None else lines
-    member_ids = tuple(line.member_id for line in lines)
+    member_ids = tuple(line.member_id for line in board.lines)
     seats = members.get_active_seats_by_member(session, member_ids)
     messages = _get_latest_messages(session, board, seats)
     signers = _get_signers(session, board, member_ids, seats)
@@ -116,7 +113,7 @@ def get_last_contacts(
     contributions = {row.member_id: row for row in rows}
     obstacles = map_obstacles(session, board.round.id) if board.round else {}
     contacts = {}
-    for line in lines:
+    for line in board.lines:
         own_signers = signers.get(line.member_id, ())
         mails = {
             seat.email: messages[seat.id] for seat in seats.get(line.member_id, ()) if seat.id in messages

@@ -153,7 +153,6 @@ class BoardTotals:
     categories: tuple[str, ...]
     on_roll: Counter[str]
     missing: Counter[str]
-    taking_part: int
     lists: int
     works: int
 
@@ -165,7 +164,6 @@ class BoardTotals:
             categories=tuple(sorted({line.category for line in lines} - {""})),
             on_roll=Counter(line.category for line in lines if line.on_roll),
             missing=Counter(line.category for line in lines if line.is_missing),
-            taking_part=sum(bool(line.takes_part or line.answered_at) for line in lines),
             lists=sum(line.submitted for line in lines),
             works=sum(line.works for line in lines),
         )

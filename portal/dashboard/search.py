@@ -33,6 +33,7 @@ RESULTS_PER_KIND: Final = 10
 """The number of results per kind when all kinds are shown."""
 SEARCH_PAGE_SIZE: Final = 20
 MAX_QUERY_LENGTH: Final = 100
+_MAX_SIMILAR: Final = 3
 _MIN_SIMILARITY: Final = 75
 """The minimum similarity (0 to 100) of a “did you mean” suggestion."""
 
@@ -284,7 +285,7 @@ def _suggest_names(session: Session, act: Actor, text: str) -> tuple[Mapping[str
 
 
 def find_similar_texts(
-    text: str, kept: Mapping[tuple[SearchKind, str], str], *, most: int = 3
+    text: str, kept: Mapping[tuple[SearchKind, str], str]
 ) -> Sequence[tuple[SearchKind, str]]:
     """Return the keys in *kept* (normalized texts) closest to *text* in spelling or sound, best first."""
     forms = {" ".join(normalization.to_written_forms(text)), " ".join(normalization.to_phonetic_forms(text))}
@@ -294,10 +295,10 @@ def find_similar_texts(
             continue
         candidates = {key: candidate for key, candidate in kept.items() if len(candidate) >= len(form) - 1}
         for _candidate, score, key in process.extract(
-            form, candidates, scorer=fuzz.partial_ratio, score_cutoff=_MIN_SIMILARITY, limit=most
+            form, candidates, scorer=fuzz.partial_ratio, score_cutoff=_MIN_SIMILARITY, limit=_MAX_SIMILAR
         ):
             scores[key] = max(score, scores.get(key, 0.0))
-    return sorted(scores, key=lambda key: (-scores[key], kept[key]))[:most]
+    return sorted(scores, key=lambda key: (-scores[key], kept[key]))[:_MAX_SIMILAR]
 
 
 def select_top_hits(results: GlobalSearchResults, most: int) -> Iterable[tuple[SearchResultGroup, Any]]:

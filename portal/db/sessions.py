@@ -23,9 +23,6 @@ class ReadOnlySession(Session):
     lock.
     """
 
-    MOST: Final = 1_000
-    """Unused; kept for compatibility."""
-
     def __init__(self, *args: Any, **kw: Any) -> None:
         super().__init__(*args, **kw)
         self.answers: dict[Hashable, Any] = {}

@@ -92,13 +92,13 @@ def _translate_errors(*, writing: bool) -> Iterator[None]:
 
 
 @contextmanager
-def transaction(database: Database | None = None) -> Iterator[Session]:
+def transaction() -> Iterator[Session]:
     """Open a write transaction that commits at the end of the block and rolls back on any exception.
 
     Raises `DatabaseBusyError` on a database timeout, a full disk or a missing standby, and
     `DatabaseUnreachableError` if the server is down.
     """
-    database = database or get_database()
+    database = get_database()
     try:
         with _translate_errors(writing=True), database.sessions() as session:
             if not database.is_sqlite:

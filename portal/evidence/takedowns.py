@@ -118,7 +118,7 @@ def _group_by_work(pairs: Iterable[tuple[NumberedRow, ExhibitView]]) -> tuple[In
 
 
 def _get_rejection_reason(
-    act: Actor, line: str, matches: tuple[NumberedRow, ...], not_owned: Mapping[int, bool]
+    act: Actor, line: str, matches: tuple[NumberedRow, ...], not_owned: set[int]
 ) -> LazyMessage | None:
     if not matches:
         return msg(

@@ -6,7 +6,6 @@ import tomllib
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import lru_cache
-from pathlib import Path
 from typing import Final
 
 from portal.core.kana import fold_kana
@@ -37,13 +36,13 @@ class GlossaryEntry:
 
 
 @lru_cache(maxsize=8)
-def load_glossary(language: str, folder: Path = HELP_TEXTS_DIR) -> tuple[GlossaryEntry, ...]:
+def load_glossary(language: str) -> tuple[GlossaryEntry, ...]:
     """Return all entries, sorted alphabetically or by reading (五十音順). Falls back to English.
 
     Raises KeyError for an entry without ``word`` or ``text``.
     """
-    path = folder / f"words.{language}.toml"
-    entries = tomllib.loads((path if path.exists() else folder / "words.en.toml").read_text("utf-8"))
+    path = HELP_TEXTS_DIR / f"words.{language}.toml"
+    entries = tomllib.loads((path if path.exists() else HELP_TEXTS_DIR / "words.en.toml").read_text("utf-8"))
     terms = [
         GlossaryEntry(
             id_,

@@ -92,17 +92,17 @@ def join_span_text(words: HelpSpans) -> str:
     return "".join(span.text for span in words)
 
 
-def list_help_languages(name: str, folder: Path = HELP_TEXTS_DIR) -> tuple[str, ...]:
+def list_help_languages(name: str) -> tuple[str, ...]:
     """Return the languages in which the text *name* is available, English first."""
-    codes = {path.name.split(".")[1] for path in folder.glob(f"{name}.*.*")}
+    codes = {path.name.split(".")[1] for path in HELP_TEXTS_DIR.glob(f"{name}.*.*")}
     return tuple(sorted(codes, key=lambda code: (code != "en", code)))
 
 
 @lru_cache(maxsize=32)
-def load_help_text(name: str, language: str, folder: Path = HELP_TEXTS_DIR) -> HelpDocument:
+def load_help_text(name: str, language: str) -> HelpDocument:
     """Load the text *name* in *language*, falling back to English. Raises `MarkdownError`."""
-    path = folder / f"{name}.{language}.md"
-    return parse_help_text((path if path.exists() else folder / f"{name}.en.md").read_text("utf-8"))
+    path = HELP_TEXTS_DIR / f"{name}.{language}.md"
+    return parse_help_text((path if path.exists() else HELP_TEXTS_DIR / f"{name}.en.md").read_text("utf-8"))
 
 
 def parse_help_text(source: str) -> HelpDocument:

@@ -32,7 +32,8 @@ from portal.members.models import Invitation, InvitationState, Member, Merged, S
 from portal.members.people import merging
 from portal.members.registry import service as registry
 from portal.members.seats.authority_store import get_person_names
-from portal.members.seats.service import end_locked_seat, make_seat
+from portal.members.seats.ending import end_locked_seat
+from portal.members.seats.service import make_seat
 
 _UNIQUE_COLUMNS: Final = ("slug", "corporate_number", "lei")
 """Unique columns. Each moves to the surviving entry if that has no value."""

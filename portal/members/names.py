@@ -8,7 +8,7 @@ Voicing marks and small kana only break ties.
 from __future__ import annotations
 
 import unicodedata
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from enum import StrEnum
 from functools import lru_cache
 from typing import Any, Final, Protocol, TypeVar
@@ -111,32 +111,22 @@ def get_letter_names(signatory: Mapping[str, Any], language: str) -> list[tuple[
 # --- Sorting ---
 
 
-def sort_members(
-    members: Iterable[M], rule: OrderRule | str, *, categories: Sequence[str] = ()
-) -> tuple[M, ...]:
+def sort_members(members: Iterable[M], rule: OrderRule | str) -> tuple[M, ...]:
     """Return *members* sorted by *rule*. The sort is stable.
 
-    *categories* gives the category order for the ``category`` rule; other categories follow alphabetically,
-    and members without one come last. Raises `ValueError` for an unknown rule.
+    Categories are in alphabetical order, and members without one come last. Raises `ValueError` for an
+    unknown rule.
     """
     order = OrderRule(rule)
-    return tuple(sorted(members, key=lambda member: get_sort_key(member, order, categories)))
+    return tuple(sorted(members, key=lambda member: get_sort_key(member, order)))
 
 
-def get_sort_key(member: Nameable, rule: OrderRule, categories: Sequence[str] = ()) -> tuple[Any, ...]:
+def get_sort_key(member: Nameable, rule: OrderRule) -> tuple[Any, ...]:
     """Return the key by which `sort_members` sorts *member*."""
     if rule is OrderRule.alphabetical:
         return _alphabetical_key(member)
     if rule is OrderRule.category:
-        positions = {name: position for position, name in enumerate(categories)}
-        position = positions.get(member.category, len(positions))
-        return (
-            not member.category,
-            position,
-            fold_latin(member.category),
-            member.category,
-            *_gojuon_key(member),
-        )
+        return (not member.category, fold_latin(member.category), member.category, *_gojuon_key(member))
     if rule is OrderRule.associations_first:
         return (member.kind != "association", *_gojuon_key(member))
     return _gojuon_key(member)

@@ -99,7 +99,6 @@ def copy_letter(
     *,
     addressee: Mapping[str, Any],
     letter_id: str,
-    collects_works: bool = False,
     readdress: bool = False,
 ) -> drafting.LetterView:
     """Create a campaign with a copy of an earlier letter. A nameless *addressee* keeps that letter's."""
@@ -107,9 +106,7 @@ def copy_letter(
     if is_statement(addressee):
         earlier = campaigns.get_campaign(session, act, original.campaign_id).addressee
         addressee = {**earlier, "cc": addressee.get("cc") or earlier.get("cc", [])}
-    campaign = create_campaign(
-        session, act, addressee=addressee, subject=original.title, collects_works=collects_works
-    )
+    campaign = create_campaign(session, act, addressee=addressee, subject=original.title)
     return imports.copy_letter(
         session, act, campaign_id=campaign.id, letter_id=letter_id, readdress=readdress
     )

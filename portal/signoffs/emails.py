@@ -39,12 +39,10 @@ def notify_members(
     context: Mapping[str, Any] | None = None,
     roles: tuple[Role, ...] = (),
     about: str = "",
-    with_requested: bool = True,
 ) -> None:
     """Queue an email to each user and requested signer of these members, limited to *roles* if given.
 
-    Emails are deduplicated per round, template and seat. Use *about* to distinguish repeated events. Without
-    *with_requested*, only users with a seat are emailed.
+    Emails are deduplicated per round, template and seat. Use *about* to distinguish repeated events.
     """
     recipients = list_round_recipients(session, round_.id, member_ids, *roles, with_copies=not roles)
     shared, issuer_ids = build_round_context(round_), list_issuer_ids(round_.frame)
@@ -56,7 +54,6 @@ def notify_members(
         )
         for member_id, seats in recipients.items()
         for seat in seats
-        if with_requested or not isinstance(seat, RequestedSigner)
     ]
     email_company(session, act, template, emails)
 

@@ -86,7 +86,6 @@ def enqueue_task(
     payload: Mapping[str, Any],
     onward: NextLink | None = None,
     given: str | None = None,
-    can_cancel: bool = True,
 ) -> str:
     """Enqueue a task for the acting person and return its ID.
 
@@ -99,7 +98,7 @@ def enqueue_task(
     if existing is not None:
         return existing
     row = _build_task(act, kind=kind, key=key, title=title, steps=steps, payload=payload, onward=onward)
-    row.given, row.can_cancel, row.tells = given, can_cancel, True
+    row.given, row.can_cancel, row.tells = given, True, True
     session.add(row)
     session.flush()
     queue.enqueue_job(session, RUN_JOB, f"{RUN_JOB}:{row.id}", {"errand_id": row.id}, act.at)

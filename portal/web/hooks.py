@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Final
@@ -60,12 +60,6 @@ class Hooks:
 
     # Settings saved in the browser (`portal.ops.settings.service`)
     has_stored_mail_server: Callable[[], bool]
-
-    # Unused; kept for compatibility
-    render_round_status: Callable[..., str] | None = None
-
-    # Unused; kept for compatibility
-    get_current_signers: Callable[[Session, Collection[str] | None], Mapping[str, Any]] | None = None
 
     # Whether the saved mail settings have worked (`portal.ops.settings.mail_check`)
     has_mail_worked: Callable[[Session, Actor], bool] = field(

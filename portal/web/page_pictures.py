@@ -34,13 +34,13 @@ _cache: dict[tuple[str, range, int], tuple[float, list[bytes]]] = {}
 """The expiry time and pictures of each batch, oldest first. Changed only under `_rendering`."""
 
 
-def send_page_picture(digest: str, load_bytes: Callable[[], bytes], number: int | None = None) -> Response:
-    """Respond with page *number*, by default the query parameter ``page``, as WebP.
+def send_page_picture(digest: str, load_bytes: Callable[[], bytes]) -> Response:
+    """Respond with the page that the query parameter ``page`` specifies, as WebP.
 
     The caller must check access, and hold no transaction. *digest* identifies the PDF that *load_bytes*
     returns on a cache miss. The status is 204 after the last page, and 429 while the renderer is busy.
     """
-    number = get_int_parameter("page", 0) if number is None else number
+    number = get_int_parameter("page", 0)
     if not 1 <= number <= _LAST_PAGE:
         raise NotFound
     first = number - (number - 1) % _BATCH_PAGES

@@ -210,8 +210,6 @@ class OwnClaim:
     stands: MemberClaimStatus
     ruled: bool
     is_doubtful: bool = False
-    is_title_only: bool = False
-    """Whether the member is in `WorkClaim.title_only_ids`."""
 
     @property
     def needs_action(self) -> bool:

@@ -267,7 +267,7 @@ def test_database_behind_or_forked_from_the_signed_checkpoint_is_rejected(databa
 @pytest.mark.parametrize(
     "interrupted_function",
     [
-        "portal.audit.keys.LogKey.last",
+        "portal.audit.keys.LogKey.read_last_checkpoint",
         "portal.audit.log.get_latest_checkpoint",
         "portal.audit.integrity._count_problems",
     ],
@@ -349,7 +349,6 @@ def test_log_entries_are_paginated_filtered_and_hidden_from_members(database):
         range(14, -1, -1)
     )
     assert len(db.read(log.list_log_entries, AUDITOR, kind="a:b:c")) == 5
-    assert [e.position for e in db.read(log.list_log_entries, AUDITOR, subject="x2")] == [32]
     assert db.read(log.get_log_entry, AUDITOR, position=7).subject == "s7"
     assert db.read(log.get_log_entry, AUDITOR, position=99) is None
     with pytest.raises(Forbidden):

@@ -6,7 +6,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.campaigns.secrets import find_secrets
+from portal.campaigns.secrets import SecretSearch
 from portal.dashboard import member_merge
 from portal.evidence.offers import accept_offer, offer_evidence
 from portal.letters import service as letters
@@ -31,8 +31,11 @@ def case(tmp_path, database):
     return case
 
 
-def find(case, text=TEXT, **options):
-    mentions = db.fetch(find_secrets, case.scenario.campaign_id, text, **options)
+def find(case, text=TEXT, *, is_title=False, **options):
+    campaign_id = case.scenario.campaign_id
+    mentions = db.fetch(
+        lambda session: SecretSearch(session, campaign_id, **options).find(text, is_title=is_title)
+    )
     return [mention.term.text for mention in mentions]
 
 

@@ -40,10 +40,9 @@ def test_facts_law_and_rebuttal_are_quoted_without_preamble_or_asides(tone, lang
     assert not re.search(omitted, text)
 
 
-def test_only_the_full_complaint_has_every_jurisdiction():
+def test_complaint_omits_further_jurisdictions():
     letter = compose(jurisdictions=("jp", "uk"))
     assert "1988" not in quote(letter)
-    assert "1988" in quote(letter, in_full=True)
 
 
 def test_shorter_translation_neither_cuts_nor_borrows_from_the_other_language():

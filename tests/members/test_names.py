@@ -120,7 +120,6 @@ def test_category_and_associations_first_orders_sort_groups_by_reading():
     film = FakeMember("ン", {"ja": "ん"}, category="film")
     guild = FakeMember("イ", {"ja": "伊"}, category="film", kind="association")
     assert sort_members([music, film, guild], "category") == (guild, film, music)
-    assert sort_members([music, film, guild], "category", categories=["music"]) == (music, guild, film)
     assert sort_members([music, film, guild], "associations_first") == (guild, music, film)
 
 

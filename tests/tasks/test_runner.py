@@ -23,6 +23,7 @@ from portal.lib.storage.store import FileStore
 from portal.models import load_models
 from portal.tasks import runner
 from portal.tasks import service as tasks
+from portal.tasks.models import Task
 from portal.tasks.service import TaskResult, TaskState, TaskStep
 from tests.tasks.conftest import AT, time_after
 
@@ -215,7 +216,9 @@ def test_task_cancelled_just_before_finishing_changes_nothing(scenario):
 
 
 def test_cancelling_a_non_cancellable_task_is_rejected(scenario):
-    task_id = scenario.enqueue(scenario.owner, can_cancel=False)
+    task_id = scenario.enqueue(scenario.owner)
+    with db.transaction() as session:
+        session.get_one(Task, task_id).can_cancel = False
     with pytest.raises(Conflict):
         db.run(tasks.cancel_task, scenario.owner, errand_id=task_id)
 

@@ -59,20 +59,18 @@ def has_template_facts(letter: Mapping[str, Any]) -> bool:
     return any(section["id"] == "facts" for section in letter["sections"][letter["prevails"]])
 
 
-def quote_complaint(
-    letter: Mapping[str, Any], *, in_full: bool = False, with_law: bool = True
-) -> list[LazyMessage]:
+def quote_complaint(letter: Mapping[str, Any], *, with_law: bool = True) -> list[LazyMessage]:
     """Quote a template letter's facts, finding, law and rebuttal, or the first paragraphs of any other.
 
-    *letter* is the public edition's projection. Only the start of its legal argument is quoted, unless
-    *in_full*, and none of it unless *with_law*. Each quotation is in its reader's language if the letter is.
+    *letter* is the public edition's projection. Only the start of its legal argument is quoted, and
+    none of it unless *with_law*. Each quotation is in its reader's language if the letter is.
     """
     document = document_from_json(letter)
     if document.pdf:  # Its extracted text starts with the letterhead, and may differ from what is visible.
         return []
     paragraphs = {
         language: _list_paragraphs(
-            split_at_signature(sections)[0], document.subject[language], in_full=in_full, with_law=with_law
+            split_at_signature(sections)[0], document.subject[language], with_law=with_law
         )
         for language, sections in document.sections.items()
     }
@@ -80,18 +78,15 @@ def quote_complaint(
     return [_Quotation("", paragraphs=paragraphs, index=index) for index in range(count)]
 
 
-def _list_paragraphs(
-    sections: Sequence[Section], subject: str, *, in_full: bool, with_law: bool
-) -> list[str]:
+def _list_paragraphs(sections: Sequence[Section], subject: str, *, with_law: bool) -> list[str]:
     has_facts = any(section.id == "facts" for section in sections)
     kinds = {BlockKind.paragraph, BlockKind.item, BlockKind.quote} if has_facts else {BlockKind.paragraph}
     paragraphs: dict[tuple[int, int], str] = {}
     for number, section in enumerate(sections):
         if has_facts and not with_law and section.id.startswith(_LEGAL_SECTIONS):
             continue
-        is_whole = not has_facts or (in_full and section.id.startswith(_LEGAL_SECTIONS))
         for index, block in enumerate(
-            section.blocks[: None if is_whole else _SHORT_EXTRACT.get(section.id, 0)]
+            section.blocks[: _SHORT_EXTRACT.get(section.id, 0) if has_facts else None]
         ):
             text = _ASIDES.sub("", _GREETING.sub("", to_plain_text(block.text).replace("\n", " ")))
             has_room = has_facts or len(paragraphs) < _OPENING_PARAGRAPHS

@@ -73,7 +73,6 @@ class ReadinessInput:
     - ``association``: the association's names by language.
     - ``origins``: the id of the clause that each ``section/block`` was composed from.
     - ``clauses``: the current clauses by id.
-    - ``members``: read only by the deprecated ``check_flagships``.
     - ``country``: the addressee's country (ISO 3166-1 alpha-2), or "" if unknown.
     - ``today``, ``due``: the letter is sent after ``today``, and usually after the vote ends on ``due``.
     - ``cleared``, ``asked``, ``refused``: the texts that counsel has cleared, has yet to review, or has
@@ -89,7 +88,6 @@ class ReadinessInput:
     origins: Mapping[str, str]
     clauses: Mapping[str, Clause]
     exhibits: frozenset[int]
-    members: tuple[Mapping[str, str], ...]
     country: str
     today: date
     due: date | None = None

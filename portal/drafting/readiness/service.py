@@ -45,7 +45,6 @@ def check_letter_readiness(
             origins=letter.origins,
             clauses={clause.id: clause for clause in load_current_clauses(session)},
             exhibits=frozenset(exhibit.number for exhibit in evidence.load_exhibits(session, campaign.id)),
-            members=(),
             country=detect_country(
                 campaign.addressee.get("address") or (brief.addressee.address if brief else {})
             ),

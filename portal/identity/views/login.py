@@ -69,9 +69,7 @@ from portal.web.responses import (
 )
 
 
-def start_browser_session(
-    entered: identity.SessionGrant, name: str = "", email: str = "", *, keep: Sequence[StoredSession] = ()
-) -> None:
+def start_browser_session(entered: identity.SessionGrant, *, keep: Sequence[StoredSession] = ()) -> None:
     """Sign this browser in to the session *entered*, and end its other sessions except those to *keep*.
 
     The cookie is cleared first, which invalidates any CSRF token planted before sign-in.
@@ -85,8 +83,8 @@ def start_browser_session(
             token=entered.token,
             session_id=entered.session_id,
             person_id=entered.person_id,
-            person_name=name,
-            email=email,
+            person_name="",
+            email="",
             language=entered.language,
             seat_id=None,
             member_id=None,

@@ -74,11 +74,12 @@ FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
         msg("Machine-readable receipt, for use with rensho verify-receipt"),
     ),
 )  # fmt: skip
+_MAX_NAME_LENGTH: Final = 60
 
 
-def sanitize_file_name(text: str, most: int = 60) -> str:
+def sanitize_file_name(text: str) -> str:
     """Reduce *text* to a portable file name: ASCII letters, digits, dots, hyphens and underscores."""
-    return _UNSAFE_CHARACTERS.sub("-", text).strip("-.")[:most].rstrip("-.")
+    return _UNSAFE_CHARACTERS.sub("-", text).strip("-.")[:_MAX_NAME_LENGTH].rstrip("-.")
 
 
 def get_safe_extension(file_name: str) -> str:

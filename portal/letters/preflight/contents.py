@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Any
 
 from sqlalchemy.orm import Session
 
@@ -28,11 +28,7 @@ from portal.signoffs.schedule.missing_titles import find_missing_titles
 from portal.signoffs.schedule.snapshots import count_disputed_works
 from portal.signoffs.sign_on.models import select_pending_count
 from portal.signoffs.supporters import Supporter
-from portal.works import service as works
 from portal.works.published_lists.service import count_unanswered, count_unchecked
-
-_SHORT_LIST: Final = 5
-_MAX_SHOWN_TITLES: Final = 100
 
 
 @dataclass(frozen=True)
@@ -55,14 +51,11 @@ class WorksContents:
     scheduled: Visibility
     disputed: int
     unsigned: int
-    unaccepted_lists: int
     without_list: tuple[RollLine, ...] = ()
     """The signatories whose signature covers no list."""
     unchecked_lists: int = 0
     """The number of signed lists that were submitted after the check that the annex cites."""
     unanswered_matches: int = 0
-    short_titles: tuple[str, ...] = field(default=(), compare=False)
-    """The printed titles of the shortest lists, in which a signer may have typed a remark instead."""
     recipient_titles: frozenset[tuple[str, str]] = field(default=frozenset(), compare=False)
     """The owner's ID and the title of each work that only the recipient's edition lists."""
 
@@ -143,24 +136,12 @@ def _count_naming(entries: Sequence[Mapping[str, Any]]) -> Visibility:
     return Visibility(naming[Consent.public], naming[Consent.addressee], naming[Consent.unnamed])
 
 
-def _list_short_titles(printed: Sequence[ScheduledWork]) -> tuple[str, ...]:
-    sizes = Counter(work.owners for work in printed)
-    short = sorted(
-        (work for work in printed if sizes[work.owners] <= _SHORT_LIST), key=lambda work: sizes[work.owners]
-    )
-    return tuple(work.title for work in short[:_MAX_SHOWN_TITLES])
-
-
 def _count_works(
     session: Session, frozen: IssuanceSnapshot, record: Mapping[str, Any], listed: Sequence[ScheduledWork]
 ) -> WorksContents:
     public = list_edition_works(record, EditionKind.public, listed)
     printed = list_edition_works(record, list_editions(record)[0], listed)
     signed_submissions = {signoff.member_id: signoff.submission_id for signoff in frozen.signoffs}
-    submissions = works.get_latest_submissions(session, frozen.campaign_id)
-    latest = {
-        member_id: submissions[member_id] for member_id in signed_submissions if member_id in submissions
-    }
     cited = frozen.frame.get("published_list")
     unanswered = count_unanswered(session, cited["check"]) if cited else {}
     signed_ids = [submission_id for submission_id in signed_submissions.values() if submission_id]
@@ -170,14 +151,8 @@ def _count_works(
         recipient_titles=_pair_titles(printed) - _pair_titles(public)
         if len(printed) > len(public)
         else frozenset(),
-        short_titles=_list_short_titles(printed),
         disputed=count_disputed_works(session, frozen.round_id, frozen.campaign_id, frozen.signoffs),
         unsigned=sum(len(titles.unsigned) for titles in missing.values()),
-        unaccepted_lists=sum(
-            submission.state is not works.ListState.accepted
-            for member_id, submission in latest.items()
-            if signed_submissions[member_id]
-        ),
         unchecked_lists=count_unchecked(session, cited["check"], signed_ids) if cited else 0,
         unanswered_matches=sum(count for key, count in unanswered.items() if signed_submissions.get(key)),
         without_list=tuple(

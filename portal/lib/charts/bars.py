@@ -35,6 +35,7 @@ PHONE_WIDTH: Final = 280.0
 _BAR_HEIGHT: Final = 16.0
 _LABEL_COLUMN_WIDTH: Final = 150.0
 """The width of the label column on the left of a wide chart."""
+_MAX_BINS: Final = 16
 
 
 # --- Quorum ---
@@ -169,14 +170,14 @@ def _draw_stack(
 _BIN_SIZES: Final = (1, 2, 5, 10, 20, 25, 50, 100)
 
 
-def get_year_bins(years: Iterable[int], most: int = 16) -> tuple[tuple[int, int], ...]:
-    """Return at most *most* equal (first, last) year ranges that cover *years*, or () if it is empty."""
+def get_year_bins(years: Iterable[int]) -> tuple[tuple[int, int], ...]:
+    """Return up to `_MAX_BINS` equal (first, last) year ranges that cover *years*, or () if it is empty."""
     ordered = sorted(years)
     if not ordered:
         return ()
     for bin_size in _BIN_SIZES:
         first, last = ordered[0] // bin_size * bin_size, ordered[-1] // bin_size * bin_size
-        if (last - first) // bin_size < most:
+        if (last - first) // bin_size < _MAX_BINS:
             break
     return tuple((start, start + bin_size - 1) for start in range(first, last + 1, bin_size))
 

@@ -21,6 +21,7 @@ CHART_LINE_HEIGHT: Final = 17.0
 Point = tuple[float, float]
 Area = tuple[float, float, float, float]
 """Left, top, right, bottom."""
+_MAX_AXIS_STEPS: Final = 4
 
 
 @dataclass(frozen=True)
@@ -135,35 +136,35 @@ def truncate_to_width(text: str, width: float, size: float = CHART_FONT_SIZE) ->
     return f"{text.rstrip()}…"
 
 
-def wrap_label(text: str, width: float, most: int, size: float = CHART_FONT_SIZE) -> tuple[str, ...]:
+def wrap_label(text: str, width: float, most: int) -> tuple[str, ...]:
     """Wrap *text* to at most *most* lines of *width*, at spaces and between full-width characters.
 
     The lines are balanced, so that the last one is not a single character. A bilingual label gets one line
     per language.
     """
-    lines = _break_lines(text, width, size)
+    lines = _break_lines(text, width)
     languages = text.split(" / ")
     if 1 < len(lines) == len(languages) <= most and all(
-        estimate_text_width(part, size) <= width for part in languages
+        estimate_text_width(part) <= width for part in languages
     ):
         return tuple(languages)
     for share in (0.6, 0.7, 0.8, 0.9):
-        balanced = _break_lines(text, width * share, size)
+        balanced = _break_lines(text, width * share)
         if len(balanced) == len(lines) and all(
-            estimate_text_width(line.rstrip(), size) <= width for line in balanced
+            estimate_text_width(line.rstrip()) <= width for line in balanced
         ):
             lines = balanced
             break
     if len(lines) > most:
         lines = [*lines[: most - 1], "".join(lines[most - 1 :])]
-    return tuple(truncate_to_width(line.rstrip(), width, size) for line in lines)
+    return tuple(truncate_to_width(line.rstrip(), width) for line in lines)
 
 
-def _break_lines(text: str, width: float, size: float) -> list[str]:
+def _break_lines(text: str, width: float) -> list[str]:
     lines: list[str] = []
     current = ""
     for piece in _split_at_breaks(text):
-        if current and estimate_text_width((current + piece).rstrip(), size) > width:
+        if current and estimate_text_width((current + piece).rstrip()) > width:
             lines.append(current)
             current = piece.lstrip()
         else:
@@ -267,12 +268,12 @@ def draw_legend(entries: Sequence[tuple[str, str]], width: float) -> tuple[tuple
     return tuple(shapes), (y + CHART_LINE_HEIGHT + 9 if entries else 0.0)
 
 
-def get_axis_ticks(top: int, most: int = 4) -> tuple[int, ...]:
-    """Return integer axis ticks from 0 to at least *top*, in at most *most* equal steps."""
+def get_axis_ticks(top: int) -> tuple[int, ...]:
+    """Return integer axis ticks from 0 to at least *top*, in at most four equal steps."""
     magnitude = 1
     while True:
         for factor in (1, 2, 3, 4, 5):
             step = factor * magnitude
-            if -(-top // step) <= most:
+            if -(-top // step) <= _MAX_AXIS_STEPS:
                 return tuple(range(0, max(-(-top // step), 1) * step + 1, step))
         magnitude *= 10

@@ -29,7 +29,8 @@ from portal.members.invitations.service import (
 )
 from portal.members.models import Invitation, InvitationLink, InvitationState, Member, Seat
 from portal.members.people.appointments import is_former_signer
-from portal.members.seats.service import check_roles, end_locked_seat, list_person_seats
+from portal.members.seats.ending import end_locked_seat
+from portal.members.seats.service import check_roles, list_person_seats
 
 _DEFAULT_BASIS: Final = msg("Named as the company’s signer")
 

@@ -28,7 +28,8 @@ from portal.members.models import Invitation, InvitationState, Seat
 from portal.members.people.appointments import dismiss_signer
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.signers import is_company_signer
-from portal.members.seats.service import end_locked_seat, record_departure, seat_views, store_roles
+from portal.members.seats.ending import end_locked_seat
+from portal.members.seats.service import record_departure, seat_views, store_roles
 
 SIGNER_REPLACED_JOB: Final = "signoffs.settle_replaced_signer"
 

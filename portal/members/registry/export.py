@@ -40,6 +40,12 @@ class ExportableMember(Protocol):
     def contact_email(self) -> str: ...
     @property
     def legal_name(self) -> str: ...
+    @property
+    def contact_name(self) -> str | None: ...
+    @property
+    def contact_title(self) -> str | None: ...
+    @property
+    def contact_language(self) -> str | None: ...
 
 
 def get_member_cells(one: ExportableMember) -> dict[str, str]:
@@ -57,10 +63,9 @@ def get_member_cells(one: ExportableMember) -> dict[str, str]:
         "lei": one.lei or "",
         "kind": one.kind,
         "legal_name": one.legal_name,
-        # Not in the protocol, because its released implementations lack them.
-        "contact_name": getattr(one, "contact_name", None) or "",
-        "contact_title": getattr(one, "contact_title", None) or "",
-        "contact_language": getattr(one, "contact_language", None) or "",
+        "contact_name": one.contact_name or "",
+        "contact_title": one.contact_title or "",
+        "contact_language": one.contact_language or "",
     }
 
 

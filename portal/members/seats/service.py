@@ -35,7 +35,7 @@ from portal.members.models import Authority, AuthorityState, Colleague, Member, 
 from portal.members.people.appointments import dismiss_signer
 from portal.members.registry.service import find_association
 from portal.members.seats import authority_store, emails
-from portal.members.seats.ending import end_locked_seat as end_locked_seat  # noqa: PLC0414 - released here
+from portal.members.seats.ending import end_locked_seat
 from portal.members.seats.safeguards import check_administrator_remains, check_manager_remains
 
 CHANGE_ROLES_BINDING: Final = "roles"

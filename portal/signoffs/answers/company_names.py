@@ -164,17 +164,10 @@ def list_confirmations(session: Session, view: RoundView) -> dict[str, list[Mapp
     return confirmations
 
 
-def request_name_confirmation(
-    session: Session,
-    act: Actor,
-    *,
-    round_id: str,
-    member_id: str,
-    proposal: Mapping[str, Any] | None = None,  # noqa: ARG001 - released programs may pass it
-) -> None:
+def request_name_confirmation(session: Session, act: Actor, *, round_id: str, member_id: str) -> None:
     """Email the company's signers if it has a name to confirm, once for each name.
 
-    Under the two-person rule, those who can prepare it are emailed too. *proposal* is ignored.
+    Under the two-person rule, those who can prepare it are emailed too.
     """
     view = build_round_view(session, db.lock_row_shared(session, Round, round_id))
     db.lock_row_readonly(session, RollEntry, round_id, member_id)  # Wait for an answer that is being stored.

@@ -147,13 +147,7 @@ def reopen_own_list(session: Session, act: Actor, *, letter_id: str, stays_submi
 
 
 def adopt_upload(
-    session: Session,
-    act: Actor,
-    *,
-    round_id: str | None = None,
-    shown: str,
-    letter_id: str | None = None,
-    add: bool = False,
+    session: Session, act: Actor, *, letter_id: str, shown: str, add: bool = False
 ) -> AdoptedUpload:
     """Replace the member's works list with the previewed upload *shown*, or *add* to it, and submit it.
 
@@ -161,7 +155,6 @@ def adopt_upload(
     the letter's current stage is over or has no schedule of works.
     """
     require_permission(act, Permission.works_submit, member_id=act.member_id)
-    letter_id = get_own_stage(session, act, round_id=round_id, letter_id=letter_id).letter_id
     stage = reopen_own_list(session, act, letter_id=letter_id)
     campaign_id, member_id = stage.campaign_id, act.member_id or ""
     previous = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)

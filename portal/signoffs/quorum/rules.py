@@ -127,14 +127,14 @@ def _parse_rule_text(text: str) -> Json:
     )
 
 
-def build_per_category_condition(categories: Iterable[str], at_least: int = 1) -> dict[str, Any]:
+def build_per_category_condition(categories: Iterable[str]) -> dict[str, Any]:
     """Return a condition that requires a simple majority and approvals from each of *categories*."""
     return {
         "kind": "all",
         "of": [
             RULE_PRESETS["simple majority"],
             *(
-                {"kind": "category_at_least", "category": category, "at_least": at_least}
+                {"kind": "category_at_least", "category": category, "at_least": 1}
                 for category in sorted(set(categories) - {""})
             ),
         ],

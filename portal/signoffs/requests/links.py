@@ -67,8 +67,6 @@ class Purpose(Enum):
     """Only deliver a link: the company has answered, or the vote is over."""
     details_changed = auto()
     """Like ``sign_again``, when the text is the same but its recipients or exhibits are not."""
-    exhibits_changed = details_changed
-    """The former name of ``details_changed``."""
 
 
 def is_valid(session: Session, act: Actor, row: SignatureRequest) -> bool:

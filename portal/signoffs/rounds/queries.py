@@ -153,13 +153,11 @@ def get_countersigning(session: Session, row: Round) -> CountersigningView | Non
 
 
 @db.cached_query
-def list_letter_rounds(
-    session: Session, letter_id: str, *, reader: str | None = None
-) -> tuple[RoundView, ...]:
-    """Return the letter's rounds, newest first. See `build_round_view` for *reader*."""
+def list_letter_rounds(session: Session, letter_id: str) -> tuple[RoundView, ...]:
+    """Return the letter's rounds, newest first."""
     rows = _query_rounds(session, letter_id)
     db.prime_rows(session, Round, rows)
-    views = tuple(build_round_view(session, row, reader=reader) for row in rows)
+    views = tuple(build_round_view(session, row) for row in rows)
     for view in views:
         db.prime_query(session, list_amendments, view.id, result=view.amendments)
     return views

@@ -66,8 +66,6 @@ class RoundReadinessFacts:
     """The number of officers whose authority is verified or, at Standard, who have been invited."""
     officers_free: int
     """How many of them separation of duties would allow to countersign if the actor opened the round."""
-    unsettled: int = 0
-    """Unused. Released programs pass it."""
     strangers: tuple[str, ...] = ()
     """Featured members that are not on the roll, and featured titles if no lists are collected."""
     seal: SealFacts | None = None

@@ -112,24 +112,15 @@ class _ReminderState:
 # --- Queries ---
 
 
-def _select_reminders(round_id: str) -> sa.Select[Reminder]:
+@db.prepared_query
+def _query_reminders(round_id: str) -> sa.Select[Reminder]:
     return sa.select(Reminder).filter_by(round_id=round_id).order_by(Reminder.member_id, Reminder.number)
 
 
-_list_all = db.prepared_query(_select_reminders)
-
-
-@db.prepared_query
-def _list_for(round_id: str, member_ids: tuple[str, ...]) -> sa.Select[Reminder]:
-    return _select_reminders(round_id).where(Reminder.member_id.in_(member_ids))
-
-
 @db.cached_query
-def get_reminder_history(
-    session: Session, round_id: str, member_ids: tuple[str, ...] | None = None
-) -> Mapping[str, tuple[ReminderView, ...]]:
-    """Return the round's reminders by member id, oldest first, for all members or only *member_ids*."""
-    rows = _list_all(session, round_id) if member_ids is None else _list_for(session, round_id, member_ids)
+def get_reminder_history(session: Session, round_id: str) -> Mapping[str, tuple[ReminderView, ...]]:
+    """Return the round's reminders by member id, oldest first."""
+    rows = _query_reminders(session, round_id)
     people = identity.get_people(session, {row.person_id for row in rows if row.person_id})
     by_member: dict[str, list[ReminderView]] = {}
     for row in rows:

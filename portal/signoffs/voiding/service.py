@@ -172,7 +172,6 @@ class ApprovalReview:
     """A round's approvals. Only ``voided`` is filled once approvals can no longer be removed."""
 
     voided: tuple[VoidedApproval, ...] = ()
-    removable: tuple[SignoffView, ...] = ()
     signer_changes: tuple[SignerChange, ...] = ()
     pending_withdrawals: tuple[PendingWithdrawal, ...] = ()
     substitutes: tuple[tuple[SignoffView, str], ...] = ()
@@ -196,7 +195,6 @@ def review_approvals(session: Session, act: Actor, *, view: RoundView) -> Approv
     substitutes = tuple(list_substitutes(session, view, approvals))
     return ApprovalReview(
         voided,
-        approvals,
         changes,
         list_pending_withdrawals(session, view.id),
         substitutes,

@@ -77,12 +77,12 @@ class SampleForm(Form):
     passkey = HiddenField(_l("Passkey"))
     next = HiddenField()
     kept = HiddenField()
-    needs_step_up = asks_proof = True  # The second names are those of earlier releases.
-    available_factors = ways = frozenset({"passkey", "totp", "password"})
+    needs_step_up = True
+    available_factors = frozenset({"passkey", "totp", "password"})
     permission = Permission.factor_change
     about = ""
     typed = ()
-    needs_enrolment = leads_to_a_factor = False
+    needs_enrolment = False
     sign_in_again = former_passkey_host = None
 
 

@@ -43,10 +43,6 @@ class TemplateEnvironment(Environment):
         with self._loading:
             return super().get_template(*args, **kw)
 
-    def compile(self, *args: Any, **kw: Any) -> Any:
-        """Compile a template. This keeps the signature that release 0.2 had."""
-        return super().compile(*args, **kw)
-
     def make_globals(self, d: MutableMapping[str, Any] | None) -> MutableMapping[str, Any]:
         """Return the globals as a plain dict. Jinja's ChainMap is slow to copy for every page and import."""
         return {**self.globals, **(d or {})}

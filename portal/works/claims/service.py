@@ -347,23 +347,20 @@ def list_unsettled_claims(
     return tuple(claim for claim in derived.claims if claim.omitted_ids & submission_ids.keys())
 
 
-def find_unowned_works(
-    session: Session, campaign_id: str, member_id: str, submission_id: str
-) -> Mapping[int, bool]:
-    """Return, by number, the submitted works that must not be attributed to the member.
+def find_unowned_works(session: Session, campaign_id: str, member_id: str, submission_id: str) -> set[int]:
+    """Return the numbers of the submitted works that must not be attributed to the member.
 
-    These were disclaimed or assigned to another member. Every value is False: True meant an unsettled claim,
-    which no longer counts. The caller checks access.
+    These were disclaimed or assigned to another member. The caller checks access.
     """
     derived = _resolve_listings(derive_member_claims(session, campaign_id, member_id, submission_id))
     unowned = {
-        row.number: False
+        row.number
         for group, claim in zip(derived.shared, derived.claims, strict=True)
         for row in group.rows
         if row.member_id == member_id
         and member_id not in claim.finding.owners | claim.finding.separate | claim.title_only_ids
     }
-    return unowned | dict.fromkeys(_find_disclaimed_rows(session, derived, member_id), False)
+    return unowned.union(_find_disclaimed_rows(session, derived, member_id))
 
 
 # --- Internals ---
@@ -396,7 +393,6 @@ def _to_own_claim(claim: WorkClaim, member_id: str) -> OwnClaim:
         status,
         claim.finding.ruled,
         claim.is_doubtful,
-        is_title_only=member_id in claim.title_only_ids,
     )
 
 

@@ -9,7 +9,7 @@ from enum import StrEnum
 from pathlib import Path
 from typing import Final
 
-from portal.lib.tables.headings import normalize_header as normalize_header  # noqa: PLC0414 - re-export
+from portal.lib.tables.headings import normalize_header
 from portal.lib.tables.report import ImportReport
 from portal.works.fields.identifiers import SCHEME_NAMES, IdentifierScheme
 

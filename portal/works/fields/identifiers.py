@@ -182,7 +182,7 @@ def parse_identifier(scheme: IdentifierScheme | str, text: str) -> Identifier:
 
 
 def _parse_bare_identifier(scheme: IdentifierScheme, plain: str) -> Identifier:
-    """Parse the output of `extract_identifier`. Earlier releases exposed this function and its parameters."""
+    """Parse the output of `extract_identifier`."""
     if len(plain) > 300:
         raise _format_error(scheme, plain[:40] + "…")
     if is_scientific_notation(plain):

@@ -8,8 +8,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from portal.core.i18n.dates import get_babel_locale
-from portal.lib.tables.values.countries import find_country, find_successors
-from portal.lib.tables.values.countries import get_country_codes as get_country_codes  # noqa: PLC0414
+from portal.lib.tables.values.countries import find_country, find_successors, get_country_codes
 from portal.lib.tables.values.regions import find_region
 from portal.lib.tables.values.text import fold_text, is_placeholder
 from portal.works.fields.columns import load_synonyms

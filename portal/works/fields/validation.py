@@ -191,13 +191,11 @@ def _build_works(
 
 
 def parse_work_row(
-    cells: Mapping[WorkField, str], report: Callable[[WorkField, LazyMessage], None], *, line: int = 0
+    cells: Mapping[WorkField, str], report: Callable[[WorkField, LazyMessage], None]
 ) -> WorkRow | None:
     """Parse one work from its cells. If any is invalid, pass the errors to *report* and return None."""
     columns = {column: (cell,) for column, cell in cells.items()}
-    works, valid = parse_work_columns(
-        columns, (line,), lambda _index, column, message: report(column, message)
-    )
+    works, valid = parse_work_columns(columns, (0,), lambda _index, column, message: report(column, message))
     return works[0] if valid[0] else None
 
 

@@ -18,6 +18,7 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.normalization import fold_text
 from portal.lib.spreadsheets.notices import Notice
 from portal.lib.tables.choices import ImportChoices, Question
+from portal.lib.tables.headings import normalize_header
 from portal.lib.tables.reader import MappedTable
 from portal.lib.tables.values.dates import DateOrder, infer_date_style
 from portal.lib.tables.values.text import is_ditto, is_negation, is_placeholder
@@ -29,7 +30,6 @@ from portal.works.fields.columns import (
     TITLE_FIELDS,
     WorkField,
     load_synonyms,
-    normalize_header,
 )
 from portal.works.fields.identifiers import Identifier
 from portal.works.fields.work import KIND_LABELS, LISTING_LABELS, RIGHT_LABELS, ROLE_LABELS, WorkListing

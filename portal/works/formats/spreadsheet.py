@@ -26,7 +26,7 @@ from portal.lib.spreadsheets.notices import Notice
 from portal.lib.spreadsheets.reader import MAX_BYTES, ReadError, ReadOptions
 from portal.lib.spreadsheets.table import Grid
 from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.headings import Exactness, HeadingMatcher
+from portal.lib.tables.headings import Exactness, HeadingMatcher, normalize_header
 from portal.lib.tables.reader import MappedTable, map_table, open_source
 from portal.lib.tables.report import ImportReport
 from portal.lib.tables.saved_choices import select_saved_columns
@@ -39,7 +39,6 @@ from portal.works.fields.columns import (
     SavedColumnChoices,
     WorkField,
     load_synonyms,
-    normalize_header,
 )
 from portal.works.fields.schema import MAX_ROWS, WORKS_SCHEMA
 from portal.works.fields.validation import WorkColumns

@@ -23,8 +23,7 @@ from portal.works.fields.identifier_cells import find_identifiers
 from portal.works.fields.identifiers import Identifier
 from portal.works.fields.links import get_url_key
 from portal.works.fields.schema import FIELD_LABELS, WORKS_SCHEMA, is_about_other_work, is_cover_art
-from portal.works.published_lists.matching import ListRow as ListRow  # noqa: PLC0414 - released here
-from portal.works.published_lists.matching import get_row_kinds
+from portal.works.published_lists.matching import ListRow, get_row_kinds
 
 MAX_LIST_ROWS: Final = 1_000_000
 MAX_LIST_BYTES: Final = 128 << 20

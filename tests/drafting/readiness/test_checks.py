@@ -21,7 +21,6 @@ from portal.drafting.readiness.consistency_checks import detect_country
 from portal.drafting.text.document import Block, BlockKind
 from portal.drafting.wizard.steps import EXAMPLE_BRIEFS
 from portal.rehearsal.example_letters import load_example_brief
-from portal.rehearsal.inputs import load_example_association
 
 NAMES = {"en": "Fictional Content Association", "ja": "一般社団法人架空コンテンツ協会"}
 TODAY = date(2026, 11, 21)
@@ -40,7 +39,6 @@ def build_valid_input():
         origins=draft.origins,
         clauses={item.id: item for item in load_builtin_clauses()},
         exhibits=frozenset(item.number for item in brief.exhibits),
-        members=(MEMBER,),
         country="US",
         today=TODAY,
         due=date(2026, 12, 5),
@@ -194,7 +192,6 @@ def test_example_of_each_jurisdiction_passes_readiness_checks(jurisdiction):
         brief=brief,
         origins=draft.origins,
         exhibits=frozenset(item.number for item in brief.exhibits),
-        members=tuple(item["names"] for item in load_example_association()["member"]),
         country=detect_country(brief.addressee.address),
     )
     assert letter.country == {"jp": "US", "uk": "GB", "us": "US", "eu": "DE"}[jurisdiction]

@@ -153,7 +153,8 @@ def test_either_cancelling_or_registering_wins_a_race(scenario, issue, monkeypat
             lambda: cancel(scenario, issue),
             lambda: db.run(issuance._register_editions, scenario.staff, issue_id=issue.id, sealed=[]),
         )
-    kinds = [entry.kind for entry in db.read(log.list_log_entries, scenario.staff, subject=issue.id)]
+    entries = db.read(log.list_log_entries, scenario.staff)
+    kinds = [entry.kind for entry in entries if entry.subject == issue.id]
     assert ("letters:letter:issued" in kinds) != ("letters:letter:cancelled" in kinds)
     assert scenario.now().was_returned == ("letters:letter:cancelled" in kinds)
 

@@ -4,11 +4,12 @@ from fractions import Fraction
 
 import pytest
 
+from portal.lib.tables.values.countries import get_country_codes
 from portal.works.fields import cell_parsers as parsers
 from portal.works.fields import cell_text, identifier_cells, multi_value_cells
 from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import WorkField
-from portal.works.fields.territories import format_territories, get_country_codes
+from portal.works.fields.territories import format_territories
 from portal.works.fields.work import CoOwner, WorkKind, WorkListing, escape_cell_entries
 from portal.works.formats.spreadsheet import read_works_file
 

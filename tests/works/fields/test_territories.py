@@ -4,12 +4,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from portal.lib.tables.values.countries import get_country_codes
 from portal.works.fields.columns import WorkField
 from portal.works.fields.territories import (
     WORLD,
     UnknownTerritoryError,
     format_territories,
-    get_country_codes,
     get_territory_name,
     normalize_territories,
     parse_territory_list,

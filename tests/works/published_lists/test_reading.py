@@ -4,7 +4,8 @@ import pytest
 
 from portal.lib.spreadsheets.table import ReadError
 from portal.works.published_lists import reading
-from portal.works.published_lists.reading import ListRow, read_list
+from portal.works.published_lists.matching import ListRow
+from portal.works.published_lists.reading import read_list
 from tests.works.workbooks import build_xlsx
 
 

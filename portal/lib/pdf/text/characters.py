@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import unicodedata
 from functools import lru_cache
+from typing import Final
 
 from portal.lib.pdf.text import sequences
 from portal.lib.pdf.text.typesetter import Typesetter, get_typesetter
@@ -12,6 +13,7 @@ from portal.lib.pdf.text.unicode_additions import get_category, get_stand_in
 SELECTORS = frozenset([*range(0xFE00, 0xFE10), *range(0xE0100, 0xE01F0)])
 _INVISIBLE = frozenset({"Cc", "Cf", "Cs", "Zl", "Zp"})
 _UNPRINTABLE = _INVISIBLE | {"Co", "Cn"}
+_MAX_QUOTED_LENGTH: Final = 80
 
 
 class MissingGlyphError(ValueError):
@@ -34,10 +36,10 @@ class UnprintableTextError(ValueError):
         )
 
 
-def escape_for_message(text: str, limit: int = 80) -> str:
-    """Prepare *text* for an error message: escape unprintable characters and truncate to *limit*."""
+def escape_for_message(text: str) -> str:
+    """Prepare *text* for an error message: escape unprintable characters and truncate it."""
     safe = "".join(c if get_category(c) not in _UNPRINTABLE else f"<U+{ord(c):04X}>" for c in text)
-    return safe if len(safe) <= limit else safe[: limit - 1] + "…"
+    return safe if len(safe) <= _MAX_QUOTED_LENGTH else safe[: _MAX_QUOTED_LENGTH - 1] + "…"
 
 
 def check_printable(text: str) -> None:

@@ -458,9 +458,9 @@ def are_chars_printable(characters: str, style: FontStyle) -> bool:
     return not find_unprintable_char(unknown, style)
 
 
-def describe_unprintable_char(text: str, style: FontStyle = "serif", language: str = "ja") -> str:
+def describe_unprintable_char(text: str, style: FontStyle = "serif") -> str:
     """Like `find_unprintable_char`, but for an error message: ``𠀀 (U+20000)``."""
-    return describe_cluster(_find_unprintable_cluster(text, style, language))
+    return describe_cluster(_find_unprintable_cluster(text, style, "ja"))
 
 
 def _find_unprintable_cluster(text: str, style: FontStyle, language: str) -> str:

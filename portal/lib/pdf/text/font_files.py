@@ -12,7 +12,7 @@ import struct
 import tomllib
 from array import array
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cache, cached_property, lru_cache
 from pathlib import Path
@@ -61,8 +61,7 @@ class FontMetrics:
 class FontFace:
     """A font with TrueType outlines. It is shared between documents, and only its caches change."""
 
-    def __init__(self, name: str, data: bytes, *, reload: Callable[[], bytes] | None = None) -> None:  # noqa: ARG002
-        """Open the font file *data*. *reload* is deprecated and ignored."""
+    def __init__(self, name: str, data: bytes) -> None:
         self.name = name
         self._shaper = hb.Font(hb.Face(hb.Blob(data)))
         if "glyf" not in self.outlines.table_tags:
