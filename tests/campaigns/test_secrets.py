@@ -90,7 +90,7 @@ def test_titles_submitted_after_an_answer_without_a_listing_choice_are_secret(ca
     case.open()
     case.scenario.files = MemoryFileStore()
     source = OfflineAnswerSource("Ito Hana", "Head of Legal", Channel.telephone, case.staff.at)
-    stated = {"consents": {"text": True, "mandate": True, "naming": "public"}, "only_stated": True}
+    stated = {"consents": {"text": True, "mandate": True, "naming": "public"}}
     answer = record_answer(case.scenario, 2, act=case.staff, heard=source, **stated)
     confirm(case.scenario, answer, case.scenario.at(add_user("Second"), case.staff.at))
     case.list_works(2, "Paper Moon")

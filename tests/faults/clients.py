@@ -150,7 +150,7 @@ def issue(staff: Browser, letter_id: str, code: str) -> str:
     path = f"/letters/{letter_id}/issue"
     response = staff.get(path)
     if response.status == 200:  # Otherwise it is already issued, and the earlier response was lost.
-        response = staff.post(path, {**hidden_fields(response.text), "code": code})
+        response = staff.post(path, {**hidden_fields(response.text), "code": code, "accept_empty_annex": "1"})
     match = re.fullmatch(r"/issues/(\w+)", response.location)
     if response.status != 303 or match is None:
         raise Unacknowledged(response)

@@ -49,7 +49,13 @@ def reserve(scenario, installation):
     scenario.open("2/3")
     scenario.carry(0, 1)
     scenario.countersign()
-    return db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    return db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=installation,
+        accept_empty_annex=True,
+    )
 
 
 def cancel(scenario, issue, act=None, reason=REASON):
@@ -88,7 +94,13 @@ def test_a_cancelled_letter_is_issued_under_a_new_number_after_a_new_vote(
         (JobState.done, None)
     ]
     with pytest.raises(Conflict, match="has not been approved"):
-        db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+        db.run(
+            issuance.reserve_issue,
+            scenario.staff,
+            letter_id=scenario.letter_id,
+            house=installation,
+            accept_empty_annex=True,
+        )
 
     second = reserve(scenario, installation)
     issuance.seal_issue(scenario.staff, issue_id=second.id, house=installation)

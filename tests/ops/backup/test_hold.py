@@ -81,6 +81,7 @@ def reserve(scenario, house):
         letter_id=scenario.letter_id,
         house=house,
         accept_empty_annex=True,
+        accept_restored=True,
     )
 
 

@@ -96,7 +96,12 @@ class Host:
         scenario.countersign()
         house = open_installation(self.settings)
         issue = db.run(
-            issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=house, accept_empty_annex=True
+            issuance.reserve_issue,
+            staff,
+            letter_id=scenario.letter_id,
+            house=house,
+            accept_empty_annex=True,
+            accept_restored=True,
         )
         wait_until(lambda: db.read(letters.get_issue, staff, issue.id).state == "sealed")
         wait_until(is_log_signed)

@@ -57,9 +57,8 @@ def test_letter_goes_from_brief_to_countersignature_through_pages(site):
         assert pdf.data.startswith(b"%PDF-")
         assert edition not in pdf.headers["Content-Disposition"]
     assert site.client(site.member(0)).get(f"/rounds/{round_id}/draft/public").status_code == 403
-    site.post(officer, f"/rounds/{round_id}/countersign", page=f"/rounds/{round_id}")
+    site.post(officer, f"/rounds/{round_id}/issue", page=f"/rounds/{round_id}", accept_empty_annex="1")
     page = site.get(officer, f"/rounds/{round_id}")
-    assert "complete" in page
     assert "your-countersignature" not in page
     assert (
         db.read(
