@@ -29,7 +29,6 @@ from portal.signoffs.answers.participation import list_own_stages
 from portal.signoffs.requests.case import load_cases_together
 from portal.signoffs.requests.former_signers import get_case_roles
 from portal.signoffs.requests.stage import Stage, find_circulation
-from portal.signoffs.rounds.frame import get_campaign_assurance
 from portal.works import service as works
 
 
@@ -201,7 +200,7 @@ def _find_works_task(session: Session, act: Actor, campaign_id: str, *, needs_li
 
 def _find_mandate_task(session: Session, act: Actor, campaign_id: str) -> _Task | None:
     can_give = act.may(Permission.signoff_place) and (
-        act.grant is None or get_campaign_assurance(session, campaign_id) is Assurance.standard
+        act.grant is None or campaigns.get_campaign_assurance(session, campaign_id) is Assurance.standard
     )
     if can_give and any(list_awaited_members(session, campaign_id, [act.member_id]).values()):
         link = _build_link(act, "correspondence.mandate", campaign_id=campaign_id)

@@ -8,10 +8,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+import tomli_w
 from playwright.sync_api import Browser
 
 from portal.core.i18n.messages import msg
-from portal.drafting.composition.brief_parser import dump_toml
 from portal.rehearsal import demo, scenario
 from tests.journeys.people import Person, open_user_browser
 from tests.journeys.setup_steps import load_example
@@ -200,7 +200,7 @@ def write_letter_and_publish_revision(sakura: Person, folder: Path) -> None:
     sakura.clicks("Letters")
     sakura.clicks("Write letter")
     brief = folder / "brief.toml"
-    brief.write_text(dump_toml(load_example().as_json()), encoding="utf-8")
+    brief.write_text(tomli_w.dumps(load_example().as_json()), encoding="utf-8")
     sakura.chooses("Upload a file")
     sakura.uploads_file("Letter file", brief)
     sakura.clicks("Continue")

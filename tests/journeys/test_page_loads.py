@@ -11,13 +11,13 @@ from functools import partial
 from pathlib import Path
 
 import pytest
+import tomli_w
 from playwright.sync_api import Browser, Page, Request
 
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.ids import new_id
-from portal.drafting.composition.brief_parser import dump_toml
 from portal.members import service as members
 from portal.rehearsal import scenario
 from tests.browser.site import Site
@@ -268,7 +268,7 @@ def write_and_send_letter(sakura: Person, folder: Path) -> None:
     sakura.clicks("Letters")
     sakura.clicks("Write letter")
     brief = folder / "brief.toml"
-    brief.write_text(dump_toml(load_example().as_json()), encoding="utf-8")
+    brief.write_text(tomli_w.dumps(load_example().as_json()), encoding="utf-8")
     sakura.chooses("Upload a file")
     sakura.uploads_file("Letter file", brief)
     sakura.clicks("Continue")

@@ -1,6 +1,6 @@
 """The Status page of a letter, at every stage.
 
-A round's routes are on the ``signoffs`` blueprint, because their endpoint names are released.
+A round's routes are on the ``signoffs`` blueprint.
 
 The page's number of SQL statements does not depend on the number of companies.
 """

@@ -8,8 +8,6 @@ from collections.abc import Callable, Mapping
 from datetime import date, datetime
 from typing import Any
 
-import tomli_w
-
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.parsing import parse_instant
@@ -58,16 +56,6 @@ def locate_toml_field(text: str, name: str, path: str) -> str:
             break
         line_index = start = matching_lines[hit_index]
     return f"{name}, {path}" if line_index is None else f"{name}, line {line_index + 1}, {path}"
-
-
-def dump_toml(value: Mapping[str, Any], within: str = "") -> str:
-    """Serialize a JSON object without nulls as TOML. *within* is a dotted prefix for its tables' names."""
-    if not within:
-        return tomli_w.dumps(value)
-    path = within.removesuffix(".")
-    for name in reversed(path.split(".")):
-        value = {name: value}
-    return tomli_w.dumps(value).removeprefix(f"[{path}]\n")
 
 
 def _check_storable(text: str, _max_characters: int) -> LazyMessage | None:

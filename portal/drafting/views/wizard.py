@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+import tomli_w
 from flask import flash, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from markupsafe import Markup
@@ -18,7 +19,6 @@ from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.composition.brief import brief_from_toml
-from portal.drafting.composition.brief_parser import dump_toml
 from portal.drafting.composition.composer import Composition
 from portal.drafting.forms.wizard import (
     BriefUploadForm,
@@ -280,7 +280,7 @@ def _render_step(
 def brief_file(campaign_id: str) -> ResponseReturnValue:
     """Download the answers, even if incomplete, as a TOML brief for another campaign or a rehearsal."""
     view = db.read(wizard.get_wizard_state, current_actor(), campaign_id=campaign_id)
-    text = dump_toml(assemble_brief(view.parts, view.known))
+    text = tomli_w.dumps(assemble_brief(view.parts, view.known))
     return make_download_response(text, "brief.toml", "application/toml")
 
 

@@ -152,7 +152,7 @@ def _list_exhibits(
 
     A link can be forwarded, so it gets none that is for the recipient only, and none at Strict assurance.
     """
-    is_standard = frames.get_campaign_assurance(session, view.campaign_id) is Assurance.standard
+    is_standard = campaigns.get_campaign_assurance(session, view.campaign_id) is Assurance.standard
     shared = {
         exhibit.number
         for exhibit in evidence.load_exhibits(session, view.campaign_id)

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 
 from sqlalchemy.orm import Session
 
+from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.i18n.messages import msg, msg_plural
@@ -18,7 +19,6 @@ from portal.letters.register import queries
 from portal.lib.company_names import get_base_key
 from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import find_issuer_conflict
-from portal.signoffs.rounds.frame import get_campaign_assurance
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.service import get_round_unchecked
 from portal.signoffs.sign_on.name_checks import check_names
@@ -56,7 +56,7 @@ def check_resending(session: Session, letter_id: str) -> Iterator[Finding]:
     """Warn if sending a letter again would leave out its supporters."""
     if any(
         get_roll(session, view.id, supporters=True)
-        and get_campaign_assurance(session, view.campaign_id) is Assurance.strict
+        and campaigns.get_campaign_assurance(session, view.campaign_id) is Assurance.strict
         for view in list_letter_rounds(session, letter_id)[:1]
     ):
         message = msg("Supporters cannot sign at the “Strict” assurance level and will be left out.")

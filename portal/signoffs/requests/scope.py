@@ -10,6 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.campaigns import service as campaigns
 from portal.core.actor import RequestGrant
 from portal.core.assurance import Assurance
 from portal.db import Base
@@ -18,7 +19,7 @@ from portal.signoffs.models import Round, RoundState, Signoff
 from portal.signoffs.requests import links
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.stage import get_request_stage
-from portal.signoffs.rounds.frame import get_assurance, get_campaign_assurance
+from portal.signoffs.rounds.frame import get_assurance
 
 LINK_ENDPOINT_PREFIX: Final = "signoffs.link"
 """The endpoints under ``/sign/<token>``."""
@@ -152,13 +153,13 @@ def is_in_scope(session: Session, grant: RequestGrant, endpoint: str, arguments:
     if round_id != grant.round_id and get_url_assurance(session, arguments) is Assurance.strict:
         return False
     if endpoint in _DISPUTE_ENDPOINTS:
-        return get_campaign_assurance(session, grant.campaign_id) is Assurance.standard
+        return campaigns.get_campaign_assurance(session, grant.campaign_id) is Assurance.standard
     return endpoint not in _SHARED_ENDPOINTS or _is_campaign_standard(session, grant)
 
 
 def _is_campaign_standard(session: Session, grant: RequestGrant) -> bool:
     """Return True if the campaign is at Standard, or was raised while this Standard round is still open."""
-    if get_campaign_assurance(session, grant.campaign_id) is Assurance.standard:
+    if campaigns.get_campaign_assurance(session, grant.campaign_id) is Assurance.standard:
         return True
     letter = Base.metadata.tables["letter"]
     letter_ids = sa.select(letter.c.id).where(letter.c.campaign_id == grant.campaign_id)
@@ -182,7 +183,7 @@ def get_url_assurance(session: Session, arguments: Mapping[str, Any]) -> Assuran
     if association is None or association.assurance is Assurance.strict:
         return Assurance.strict
     campaign_id = find_campaign_id(session, arguments)
-    return get_campaign_assurance(session, campaign_id) if campaign_id else Assurance.standard
+    return campaigns.get_campaign_assurance(session, campaign_id) if campaign_id else Assurance.standard
 
 
 def find_campaign_id(session: Session, arguments: Mapping[str, Any]) -> str | None:

@@ -54,7 +54,6 @@ from portal.signoffs.requests.stage import (
     build_round_stage,
     lock_stage,
 )
-from portal.signoffs.rounds.frame import get_campaign_assurance
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
 
 __all__ = [
@@ -245,13 +244,9 @@ def resend_request(
     return _to_views(session, [row])[member_id]
 
 
-def remind_request(
-    session: Session, act: Actor, *, round_id: str, member_id: str, message: str = ""
-) -> SignatureRequestView:
+def remind_request(session: Session, act: Actor, *, round_id: str, member_id: str) -> SignatureRequestView:
     """Remind one member's signer. See `remind_requests`."""
-    return remind_requests(session, act, round_id=round_id, member_ids=[member_id], message=message)[
-        member_id
-    ]
+    return remind_requests(session, act, round_id=round_id, member_ids=[member_id])[member_id]
 
 
 def remind_requests(
@@ -314,22 +309,20 @@ def _query_revoked_signers(round_id: str) -> sa.Executable:
     return sa.select(SignatureRequest.id).where(is_for_round(round_id), ~IS_CURRENT, ~is_resent)
 
 
-def list_requests(
-    session: Session, act: Actor, *, round_id: str, for_works: bool = False
-) -> Mapping[str, SignatureRequestView]:
+def list_requests(session: Session, act: Actor, *, round_id: str) -> Mapping[str, SignatureRequestView]:
     """Return the current requests of the members on a round's roll, by member id. A member sees its own."""
     require_permission(act, Permission.round_read)
     if act.is_staff:
-        return _to_views(session, session.scalars(_select_on_roll(round_id, for_works).where(IS_MEMBER)))
-    return _to_views(session, _query_own_current(session, round_id, for_works, act.member_id))
+        return _to_views(session, session.scalars(_select_on_roll(round_id).where(IS_MEMBER)))
+    return _to_views(session, _query_own_current(session, round_id, act.member_id))
 
 
 def list_letter_requests(
-    session: Session, act: Actor, *, letter_id: str, for_works: bool = False
+    session: Session, act: Actor, *, letter_id: str
 ) -> Mapping[str, SignatureRequestView]:
     """Return a letter's current requests by member id, at any stage. A member sees only its own."""
     require_permission(act, Permission.round_read)
-    query = _select_current(for_works).where(is_for_letter(letter_id))
+    query = _select_current().where(is_for_letter(letter_id))
     query = query.where(_IS_FOR_MEMBER if act.is_staff else SignatureRequest.member_id == act.member_id)
     return _to_views(session, session.scalars(query))
 
@@ -348,19 +341,19 @@ def get_granted_request(session: Session, act: Actor) -> SignatureRequestView:
     return _to_views(session, [row])[row.member_id]
 
 
-def _select_current(for_works: bool) -> sa.Select[SignatureRequest]:
-    query = sa.select(SignatureRequest).filter_by(for_works=for_works, is_copy=False).where(IS_CURRENT)
+def _select_current() -> sa.Select[SignatureRequest]:
+    query = sa.select(SignatureRequest).filter_by(for_works=False, is_copy=False).where(IS_CURRENT)
     return query.order_by(SignatureRequest.sent_at, SignatureRequest.id)
 
 
-def _select_on_roll(round_id: str, for_works: bool) -> sa.Select[SignatureRequest]:
+def _select_on_roll(round_id: str) -> sa.Select[SignatureRequest]:
     is_on_roll = sa.and_(RollEntry.round_id == round_id, RollEntry.member_id == SignatureRequest.member_id)
-    return _select_current(for_works).join(RollEntry, is_on_roll).where(is_for_round(round_id))
+    return _select_current().join(RollEntry, is_on_roll).where(is_for_round(round_id))
 
 
 @db.prepared_query
-def _query_own_current(round_id: str, for_works: bool, member_id: str | None) -> sa.Select[SignatureRequest]:
-    return _select_on_roll(round_id, for_works).where(SignatureRequest.member_id == member_id)
+def _query_own_current(round_id: str, member_id: str | None) -> sa.Select[SignatureRequest]:
+    return _select_on_roll(round_id).where(SignatureRequest.member_id == member_id)
 
 
 def get_latest_signers(
@@ -368,7 +361,7 @@ def get_latest_signers(
 ) -> Mapping[str, SignatureRequestView]:
     """Return the last requested signer of each member, in one campaign or in all. Staff only."""
     require_permission(act, Permission.member_read)
-    query = _select_current(for_works=False).where(_IS_FOR_MEMBER)
+    query = _select_current().where(_IS_FOR_MEMBER)
     if campaign_id is not None:
         query = query.where(is_for_case(campaigns.get_campaign(session, act, campaign_id).id))
     return _to_views(session, session.scalars(query))
@@ -379,14 +372,14 @@ def get_case_signers(session: Session, campaign_id: str) -> dict[str, SignatureR
 
     A merged record's signer stands for the surviving one, unless that has its own.
     """
-    query = _select_current(for_works=False).where(_IS_FOR_MEMBER, is_for_case(campaign_id))
+    query = _select_current().where(_IS_FOR_MEMBER, is_for_case(campaign_id))
     views, merged = _to_views(session, session.scalars(query)), map_merged_ids(session)
     return {merged[key]: view for key, view in views.items() if key in merged} | views
 
 
 def needs_step_up(session: Session, campaign_id: str) -> bool:
     """Return True if requesting a signature in this campaign may invite a signatory, which needs step-up."""
-    return get_campaign_assurance(session, campaign_id) is Assurance.strict
+    return campaigns.get_campaign_assurance(session, campaign_id) is Assurance.strict
 
 
 # --- Helpers ---

@@ -25,7 +25,6 @@ from portal.signoffs.models import SUPPORTER_KIND, RollEntry, Round
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.frame import (
     get_assurance,
-    get_campaign_assurance,
     has_schedule,
     restrict_to_supporter,
 )
@@ -158,7 +157,7 @@ def build_draft_stage(session: Session, letter: drafting.LetterView) -> Stage:
         letter.campaign_id,
         letter.latest.id,
         letter.title,
-        get_campaign_assurance(session, letter.campaign_id),
+        campaigns.get_campaign_assurance(session, letter.campaign_id),
         campaigns.load_campaign(session, letter.campaign_id).collects_works,
         takes_comments=letter.abandoned_at is None and not is_voted_on,
     )

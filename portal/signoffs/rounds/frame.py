@@ -111,7 +111,7 @@ def build_frame(
 
     To freeze the result, the caller must hold the campaign's lock. The module's docstring lists its keys.
     """
-    is_standard = get_campaign_assurance(session, letter.campaign_id) is Assurance.standard
+    is_standard = campaigns.get_campaign_assurance(session, letter.campaign_id) is Assurance.standard
     assurance = {"assurance": Assurance.standard.value} if is_standard else {}
     if parent := letter.supplements:
         original = build_round_view(session, session.get_one(Round, parent.round_id)).frame
@@ -318,9 +318,6 @@ def build_option_keys(options: campaigns.LetterOptions, brief: Mapping[str, Any]
     if law == "us" and brief.get("paper") != "letter":
         presentation["spelling"] = "us"
     return {key: value for key, value in (("presentation", presentation), ("contact", contact)) if value}
-
-
-get_campaign_assurance = campaigns.get_campaign_assurance
 
 
 def get_assurance(frame: Mapping[str, Any]) -> Assurance:

@@ -21,7 +21,6 @@ from portal.signoffs.answers.participation import join_letter
 from portal.signoffs.requests.case import get_case_stages
 from portal.signoffs.requests.former_signers import get_case_roles
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_case
-from portal.signoffs.rounds.frame import get_campaign_assurance
 from portal.signoffs.schedule.listing_limits import find_reuse_limit
 from portal.works import service as works
 from portal.works.submissions import reuse
@@ -83,7 +82,7 @@ def _may_read(session: Session, act: Actor, earlier: works.SubmissionView) -> bo
             for seat in list_person_seats(session, act.person_id or "")
             if seat.member_id == act.member_id and seat.awaits_removal
         )
-    if act.is_supporter or get_campaign_assurance(session, earlier.campaign_id) is Assurance.strict:
+    if act.is_supporter or campaigns.get_campaign_assurance(session, earlier.campaign_id) is Assurance.strict:
         return False
     query = sa.select(SignatureRequest.id).where(
         is_for_case(earlier.campaign_id),

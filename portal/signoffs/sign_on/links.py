@@ -15,6 +15,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.assurance import Assurance
 from portal.core.digest import hash_token
@@ -25,7 +26,7 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.text.document import check_line
 from portal.notifications import mailer
-from portal.signoffs.rounds.frame import get_assurance, get_campaign_assurance, takes_supporters
+from portal.signoffs.rounds.frame import get_assurance, takes_supporters
 from portal.signoffs.rounds.queries import list_letter_rounds
 from portal.signoffs.sign_on.models import SignOnLink
 
@@ -84,7 +85,10 @@ def find_obstacle(session: Session, letter_id: str) -> LazyMessage | None:
     if letter.supplements or letter.abandoned_at:
         return msg("A supplement or a discarded letter cannot have a sign-on link.")
     frames = [view.frame for view in list_letter_rounds(session, letter_id) if view.leads_to_letter]
-    if Assurance.strict in {get_campaign_assurance(session, letter.campaign_id), *map(get_assurance, frames)}:
+    if Assurance.strict in {
+        campaigns.get_campaign_assurance(session, letter.campaign_id),
+        *map(get_assurance, frames),
+    }:
         return msg("A sign-on link is not available at the “Strict” assurance level.")
     if not all(map(takes_supporters, frames)):
         return msg("This letter was sent with an earlier layout, which cannot list supporters.")

@@ -5,11 +5,11 @@ import json
 from datetime import date
 
 import pytest
+import tomli_w
 
 from portal.config import ROOT
 from portal.core.errors import ValidationError
 from portal.drafting.composition.brief import Demand, Publication, Tone, brief_from_json, brief_from_toml
-from portal.drafting.composition.brief_parser import dump_toml
 from portal.drafting.composition.clauses import SLOT, ClausePurpose, load_builtin_clauses
 from portal.drafting.composition.composer import compose_draft, format_deadline, format_exhibit_numbers
 from portal.drafting.text.markup import strip_markup
@@ -304,7 +304,7 @@ def test_brief_round_trips_through_json(brief, full_brief):
 
 def test_brief_round_trips_through_toml(brief, full_brief):
     for original in (brief, full_brief):
-        assert brief_from_toml(dump_toml(original.as_json()).encode()) == original
+        assert brief_from_toml(tomli_w.dumps(original.as_json()).encode()) == original
 
 
 def test_brief_round_trips_through_wizard_forms(full_brief):

@@ -89,39 +89,32 @@ def _last_base_char(part: str) -> str:
     return part[-1]
 
 
-def break_lines(
-    text: str, measure: Callable[[str], float], width: float, first: float | None = None
-) -> list[str]:
+def break_lines(text: str, measure: Callable[[str], float], width: float) -> list[str]:
     """Break *text* into lines no wider than *width*, in the unit of *measure*.
 
     The lines concatenate to the original text: they keep their trailing spaces and line feeds, which do not
-    count towards the width. *first* is the width of the first line if it differs, as with a hanging label.
-    Only a single character that is wider than the line can overflow.
+    count towards the width. Only a single character that is wider than the line can overflow.
     """
-    return fill_lines(split_unbreakable(text), lambda start, end: measure(text[start:end]), width, first)
+    return fill_lines(split_unbreakable(text), lambda start, end: measure(text[start:end]), width)
 
 
-def fill_lines(
-    parts: Iterable[str], measure: Callable[[int, int], float], width: float, first: float | None = None
-) -> list[str]:
+def fill_lines(parts: Iterable[str], measure: Callable[[int, int], float], width: float) -> list[str]:
     """Break already split text like `break_lines`. ``measure(start, end)`` receives text offsets.
 
     This supports text in several styles, where a character's width depends on its position.
     """
     lines: list[str] = []
     line, line_width, offset = "", 0.0, 0
-    available = width if first is None else first
     for atom in parts:
         rest, word = atom, atom.rstrip(" \n\u3000")
         word_width = measure(offset, offset + len(word))
         offset += len(atom)
-        if line and line_width + word_width > available:
+        if line and line_width + word_width > width:
             lines.append(line)
-            line, line_width, available = "", 0.0, width
-        if word_width > available:
-            *full_lines, rest = _force_break(atom, offset - len(atom), measure, available, width)
+            line, line_width = "", 0.0
+        if word_width > width:
+            *full_lines, rest = _force_break(atom, offset - len(atom), measure, width)
             lines += full_lines
-            available = width if full_lines else available
             word = rest.rstrip(" \n\u3000")
             word_width = measure(offset - len(rest), offset - len(rest) + len(word))
         line += rest
@@ -130,7 +123,7 @@ def fill_lines(
             line_width += measure(offset - len(rest) + len(word), offset - len(rest) + len(rest.rstrip("\n")))
         if rest.endswith("\n"):
             lines.append(line)
-            line, line_width, available = "", 0.0, width
+            line, line_width = "", 0.0
     if line or not lines:
         lines.append(line)
     return lines
@@ -161,12 +154,10 @@ def wrap_to_width(text: str, style: FontFamily, size: float, width: float) -> li
     return [line.rstrip(" \u3000\n") for line in break_lines_cached(text, style, width * 1000 / size)]
 
 
-def _force_break(
-    atom: str, offset: int, measure: Callable[[int, int], float], first_width: float, width: float
-) -> list[str]:
+def _force_break(atom: str, offset: int, measure: Callable[[int, int], float], width: float) -> list[str]:
     """Force breaks in a piece that is longer than a line. This is the only exception to the rules."""
     pieces: list[str] = []
-    piece, piece_width, hanging, available = "", 0.0, 0.0, first_width
+    piece, piece_width, hanging = "", 0.0, 0.0
     for cluster in split_clusters(atom):
         cluster_width = 0.0 if cluster == "\n" else measure(offset, offset + len(cluster))
         offset += len(cluster)
@@ -174,9 +165,9 @@ def _force_break(
             piece += cluster
             hanging += cluster_width
             continue
-        if piece and piece_width + hanging + cluster_width > available:
+        if piece and piece_width + hanging + cluster_width > width:
             pieces.append(piece)
-            piece, piece_width, hanging, available = "", 0.0, 0.0, width
+            piece, piece_width, hanging = "", 0.0, 0.0
         piece += cluster
         piece_width, hanging = piece_width + hanging + cluster_width, 0.0
     return [*pieces, piece]

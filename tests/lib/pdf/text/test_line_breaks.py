@@ -57,10 +57,6 @@ def test_lines_break_at_expected_positions(text, width, expected):
     assert break_lines(text, columns, width) == expected
 
 
-def test_the_first_line_may_have_another_width():
-    assert break_lines("あいうえおか", columns, 6, first=4) == ["あい", "うえお", "か"]
-
-
 @given(MIXED, st.integers(6, 60))
 def test_line_breaking_preserves_all_text(text, width):
     assert "".join(break_lines(text, columns, width)) == text
