@@ -302,7 +302,7 @@ def test_returned_list_is_left_out_until_it_is_submitted_again(scenario, schedul
 @pytest.mark.integration
 @pytest.mark.parametrize("includes", [False, True])
 def test_returned_list_is_included_only_by_the_officers_choice(site, scenario, schedule, includes):
-    submission_id = carry_with_returned_list(scenario)
+    submission_id = carry_with_returned_list(scenario, officers_needed=2)
     client, path = site.client(scenario.officers[0]), f"/rounds/{scenario.round.id}"
     page = client.get(path).text
     assert "It is left out unless you include it." in page
