@@ -5,8 +5,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
@@ -14,37 +12,11 @@ from portal.core.actor import Actor
 from portal.core.errors import ValidationError
 from portal.drafting import service, working_copy
 from portal.drafting.antitrust import holds
-from portal.drafting.finished_pdf import require_typed_text
-from portal.drafting.images import require_stored_images
 from portal.drafting.models import Letter, RevisionKind, WorkingText
 from portal.drafting.text import plain_text
-from portal.drafting.text.alignment import preserve_block_ids, restore_section_ids
+from portal.drafting.text.alignment import preserve_block_ids
 from portal.drafting.text.document import Document
 from portal.drafting.text.validation import validate_document
-
-
-def load_revision_sources(session: Session, revision_id: str) -> dict[str, str]:
-    """Return the revision in the editing format, keyed by language. No access check.
-
-    Raises `Conflict` for a finished PDF.
-    """
-    document = service.load_revision(session, revision_id).document
-    require_typed_text(document)
-    return {language: plain_text.document_to_source(document, language) for language in document.languages}
-
-
-def build_corrected_document(session: Session, revision_id: str, texts: Mapping[str, str]) -> Document:
-    """Return the revision's document with *texts* substituted, preserving the ids of existing blocks.
-
-    Raises `ValidationError` with every error that prevents publication.
-    """
-    old = service.load_revision(session, revision_id).document
-    sources = load_revision_sources(session, revision_id)
-    document = _parse_preserving_ids(
-        old, {code: restore_section_ids(texts.get(code, source), source) for code, source in sources.items()}
-    )
-    require_stored_images(session, document.sections)
-    return document
 
 
 def screen_correction(session: Session, act: Actor, *, letter_id: str, document: Document) -> bool:

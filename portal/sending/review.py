@@ -37,7 +37,6 @@ from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.rounds import frame, preflight, readiness
-from portal.signoffs.rounds.preview import RoundTerms
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.rounds.roll import (
     Rule,
@@ -47,6 +46,7 @@ from portal.signoffs.rounds.roll import (
     digest_roll,
     parse_rule_for_roll,
 )
+from portal.signoffs.rounds.terms import RoundTerms
 from portal.signoffs.schedule.marks import describe_current_list
 from portal.signoffs.sign_on.lifecycle import count_lapsing_requests
 from portal.works.published_lists.service import count_unanswered, count_unchecked

@@ -68,7 +68,6 @@ from portal.signoffs.rounds.extension import (
 from portal.signoffs.rounds.frame import restrict_to_supporter
 from portal.signoffs.rounds.freezing import freeze_for_issue
 from portal.signoffs.rounds.opening import add_to_roll, open_round
-from portal.signoffs.rounds.preview import OpeningDigests, RoundPreview, RoundTerms, preview_round
 from portal.signoffs.rounds.queries import (
     build_round_view,
     find_carried_round,
@@ -81,6 +80,7 @@ from portal.signoffs.rounds.queries import (
 )
 from portal.signoffs.rounds.reminders import get_reminder_history
 from portal.signoffs.rounds.signed_names import get_signed_roll
+from portal.signoffs.rounds.terms import RoundTerms
 from portal.signoffs.rounds.what_if import simulate_approvals
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
 from portal.signoffs.tally import (
@@ -100,12 +100,10 @@ __all__ = [
     "DisplayedDigests",
     "IssuanceSnapshot",
     "MemberBallot",
-    "OpeningDigests",
     "PreparedAnswerView",
     "ReceiptView",
     "ReminderView",
     "RollLine",
-    "RoundPreview",
     "RoundTerms",
     "RoundView",
     "SignoffView",
@@ -152,7 +150,6 @@ __all__ = [
     "open_round",
     "prepare_answer",
     "preview_countersignature",
-    "preview_round",
     "requires_two_people",
     "restrict_visibility",
     "return_letter_to_drafting",

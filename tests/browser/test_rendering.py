@@ -70,7 +70,7 @@ def test_pages_have_no_layout_shift_on_slow_network(
         ("sakura", "/members", "<tbody", "</tr>"),
         ("sakura", "/authority/*", 'class="acts"', "<a "),
         ("shota", "/", 'class="letters-title', "<p>"),
-        ("sakura", "/drafts/*/rounds/new", 'for="deadline"', "</label>"),
+        ("sakura", "/members/new", "<label", "</label>"),
     ],
 )
 def test_pages_have_no_layout_shift_when_html_arrives_in_two_parts(

@@ -182,10 +182,9 @@ def list_campaign_paths(site: Site) -> list[str]:
 
 
 def list_unlinked_paths(site: Site) -> list[str]:
-    """Return the paths of the letters' and rounds' pages that are rarely or never linked."""
+    """Return the paths of the rounds' pages that are rarely or never linked."""
     query = """
-        SELECT '/drafts/' || id || '/publish' FROM letter
-        UNION ALL SELECT '/rounds/' || id || '/heard' FROM round
+        SELECT '/rounds/' || id || '/heard' FROM round
         UNION ALL SELECT '/rounds/' || id || '/what-if' FROM round
     """
     with sqlite3.connect(site.folder / "rensho.db", timeout=10) as database:

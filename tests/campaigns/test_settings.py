@@ -12,12 +12,12 @@ from portal.api.v1 import works as works_api
 from portal.campaigns import service
 from portal.core.errors import Conflict, ValidationError
 from portal.signoffs import service as signoffs
-from portal.signoffs.rounds.preview import RoundTerms, preview_round
 from portal.works.lists.service import open_list_for_editing
 from tests.application.small_app import client_with_new_seat, small_app, submit
 from tests.campaigns.own_letter import start_own_letter
 from tests.campaigns.test_service import create_actors
-from tests.signoffs.scenario import DEADLINE, build_scenario
+from tests.signoffs.scenario import build_scenario
+from tests.support.scenarios.voting_site import check_before_sending
 
 DETAILS = {"title": {"en": "Duty"}, "addressee": {"names": {"en": "Ministry"}}, "summary": {}}
 
@@ -111,9 +111,6 @@ def test_unprintable_or_oversized_recipient_lists_are_rejected(sqlite_database):
 def test_member_among_recipients_is_reported_before_vote(sqlite_database):
     scenario = build_scenario()
     start_own_letter(scenario, "de", {"names": {"en": "Ministry"}, "cc": ["Company 1, Inc."]})
-    preview = db.read(
-        preview_round, scenario.staff, letter_id=scenario.letter_id, rule="2/3", terms=RoundTerms(DEADLINE)
-    )
     assert "Company 1, Inc." in next(
-        str(item.located_message) for item in preview.items if item.fix == "addressee"
+        str(item.located_message) for item in check_before_sending(scenario) if item.fix == "addressee"
     )

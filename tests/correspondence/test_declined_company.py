@@ -20,7 +20,7 @@ from portal.sending.strict_circulation import circulate_to_accounts
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.queries import get_roll
 from tests.application.small_app import client_of
-from tests.signoffs.scenario import AT, DEADLINE
+from tests.signoffs.scenario import AT
 from tests.support.audit.readers import crawl
 from tests.support.queued_mail import list_mail
 
@@ -97,13 +97,7 @@ def test_follow_up_is_neither_shown_nor_sent_to_a_company_that_declined(issued):
 
     review = db.read(build_review, scenario.staff, letter_id=revision.letter_id, signers=[])
     assert len(review.lines) == 5
-    terms = signoffs.RoundTerms(DEADLINE, signoffs.Visibility.nothing, 1)
-    preview = db.read(
-        signoffs.preview_round, scenario.staff, letter_id=revision.letter_id, rule="1", terms=terms
-    )
-    assert [(entry.member_id, str(entry.why)) for entry in preview.absent] == [
-        (scenario.member_ids[DECLINER], "declined to sign an earlier letter")
-    ]
+    assert scenario.member_ids[DECLINER] not in {line.member_id for line in review.lines}
     scenario.open("1")
     assert (is_on_roll(issued, DECLINER), is_on_roll(issued, SILENT)) == (False, True)
 

@@ -29,7 +29,6 @@ from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.service import load_revision
 from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.visibility import Audience, SharingMode
-from portal.drafting.working_copy import get_working_copy
 from portal.evidence import service as evidence
 from portal.jobs.models import Job
 from portal.letters import service as letters
@@ -37,7 +36,7 @@ from portal.letters import supplements
 from portal.letters.bundles.tasks import _collect_member_files
 from portal.letters.press_text import PressText, drop_withheld_lines, save_press_text
 from portal.signoffs import service as signoffs
-from portal.signoffs.corrections.service import propose_correction
+from portal.signoffs.corrections.service import submit_working_copy
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.extension import extend_round
 from portal.signoffs.voiding.service import void_approval
@@ -307,13 +306,11 @@ def test_reasons_that_members_are_emailed_cannot_name_an_unnamed_signer(database
     round_id = scenario.open().id
     scenario.sign(1, consents={**CONSENTS, "naming": "unnamed"})
     signoff_id = scenario.sign(0).signoff.id
-    drafts = db.read(get_working_copy, scenario.staff, letter_id=scenario.letter_id)
-    texts = {code: draft.text for code, draft in drafts.items()}
     for use_case, arguments in (
         (extend_round, {"deadline": DEADLINE + timedelta(days=1), "shown": DEADLINE}),
         (extend_round, {"deadline": DEADLINE - timedelta(days=1), "shown": DEADLINE, "flexible": True}),
         (signoffs.cancel_round, {}),
-        (propose_correction, {"shown": scenario.round.revision_digest, "texts": texts}),
+        (submit_working_copy, {"shown": scenario.round.revision_digest, "confirmation": None}),
         (void_approval, {"signoff_id": signoff_id}),
     ):
         with pytest.raises(ValidationError, check=names_company):

@@ -32,9 +32,7 @@ def follow(client, path, *labels):
 
 @pytest.mark.variation
 def test_simple_letter_links_to_no_duplicate_and_keeps_every_action(site):
-    staff, draft = site.client(site.scenario.staff), f"/drafts/{site.scenario.letter_id}"
-    assert "Publish revision" not in read_links(staff, f"{draft}/edit")
-    assert "Publish revision" not in follow(staff, draft, "Draft checks")
+    staff = site.client(site.scenario.staff)
     status = f"/rounds/{open_vote(site)}"
     site.scenario.sign(0)
     assert not read_links(staff, status).keys() & {

@@ -10,7 +10,7 @@ from portal.core.permissions import Role
 from portal.drafting import read_confirmations, working_copy
 from portal.drafting import service as drafting
 from portal.drafting.models import RevisionKind
-from portal.drafting.text.redline import DiffKind
+from portal.drafting.text.redline import DiffKind, compare_documents
 from portal.drafting.working_copy import StaleTextError
 from portal.members import service as members
 from portal.notifications import delivery, mailer
@@ -139,8 +139,14 @@ def latest(scenario):
     return db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).latest
 
 
+def compare_with_latest(scenario):
+    old = db.fetch(drafting.load_revision, latest(scenario).id).document
+    new = db.read(working_copy.parse_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    return {code: compare_documents(old, new, code) for code in new.languages}
+
+
 def list_changed_lines(scenario):
-    lines = db.read(working_copy.compare_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    lines = compare_with_latest(scenario)
     return [
         line
         for language_lines in lines.values()
@@ -185,7 +191,7 @@ def test_working_copy_and_revisions_can_be_compared(scenario):
         scenario,
         **{code: draft.text.replace(DUE, LATER) for code, draft in get_working_copy(scenario).items()},
     )
-    lines = db.read(working_copy.compare_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    lines = compare_with_latest(scenario)
     assert sum(line.change is not DiffKind.same for line in lines["ja"]) == EXAMPLE.count(f"deadline = {DUE}")
     second = scenario.publish()
     old, new, lines = db.read(drafting.compare_revisions, scenario.staff, old_id=first.id, new_id=second.id)

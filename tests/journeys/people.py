@@ -63,11 +63,18 @@ class Person:
             f"“{self.translate(label)}” cannot be clicked on {self.page.url}:\n{self.reads()}"
         )
 
-    def opens_publish_page(self) -> None:
-        """Save any open editor and open the draft's "Publish revision" page, to which nothing links."""
+    def circulates_draft(self, note: str = "") -> None:
+        """Save any open editor, circulate the draft from Review, and open the new revision."""
         if "/edit" in self.page.url:
             self.clicks("Save")
-        self.opens(re.sub(r"(/drafts/\w+).*", r"\1/publish", self.page.url))
+        draft = re.sub(r"(/drafts/\w+).*", r"\1", self.page.url)
+        self.opens(f"{draft}/review")
+        if note:
+            self.page.locator("main [name=note]").fill(note)
+        self.page.locator("main details:has([name=circulate]) > summary").click()
+        self.clicks("Circulate for comments")
+        self.sees("Draft circulated for comments.")
+        self.opens(f"{draft}/current")
 
     # --- Forms ---
 

@@ -139,9 +139,7 @@ def record_partial_response_and_draft_follow_up(coalition: Coalition) -> None:
     staff.clicks("Prepare follow-up letter")
     staff.fills("New deadline", f"{datetime.now(UTC) + timedelta(days=60):%Y-%m-%d}")
     staff.clicks("Create draft")
-    staff.opens_publish_page()
-    staff.fills("Changes and reasons", "We ask again.")
-    staff.clicks("Publish revision")
+    staff.circulates_draft()
     staff.sees("Follow-up: ", "You have met it in part")
 
 
@@ -185,7 +183,7 @@ def countersign(coalition: Coalition, vote: str, label: str) -> None:
 
 def issue_follow_up(coalition: Coalition, draft: str) -> Path:
     """Return the public PDF. Approvals skip the browser, which the supplement has already covered."""
-    coalition.staff.opens(f"{draft}/rounds/new")
+    coalition.staff.opens(f"{draft}/review")
     coalition.staff.clicks("Send for signature")
     vote = coalition.staff.page.url
     for act in _signatories():

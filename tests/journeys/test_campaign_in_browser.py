@@ -62,7 +62,7 @@ def test_campaign_runs_in_browser_from_setup_to_verified_letter(
     upload_works_with_error(naoko, tmp_path)
     import_and_submit_works(naoko)
 
-    write_letter_and_publish_revision(sakura, tmp_path)
+    write_and_circulate_letter(sakura, tmp_path)
     read_draft(naoko)
     open_vote(sakura)
     sign_letter(naoko, wishes)
@@ -196,7 +196,7 @@ def create_campaign_and_invite_member(sakura: Person) -> None:
     sakura.sees("1 member invited to take part.", "Takahashi Eizo Inc.")
 
 
-def write_letter_and_publish_revision(sakura: Person, folder: Path) -> None:
+def write_and_circulate_letter(sakura: Person, folder: Path) -> None:
     sakura.clicks("Letters")
     sakura.clicks("Write letter")
     brief = folder / "brief.toml"
@@ -209,10 +209,8 @@ def write_letter_and_publish_revision(sakura: Person, folder: Path) -> None:
     sakura.uploads_exhibit_files(folder, 4)
     sakura.clicks("Add exhibits")
     sakura.sees("4 exhibits added.")
-    sakura.opens_publish_page()
-    sakura.fills("Changes and reasons", "The first revision, for your comments.")
-    sakura.clicks("Publish revision")
-    sakura.sees("Revision published.", "Example Motion Labs")
+    sakura.circulates_draft()
+    sakura.sees("Example Motion Labs")
 
 
 def open_vote(sakura: Person) -> None:

@@ -135,7 +135,7 @@ def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path,
     sakura.sees("Images and drawings were removed.", "ferries")
     sakura.clicks("Continue")
     edit_with_the_toolbar(sakura)
-    publish(sakura)
+    sakura.circulates_draft()
 
     for old, new in (("ferries", "ferries and tugs"), ("12%", "14%")):
         naoko.opens(sakura.page.url)
@@ -151,7 +151,7 @@ def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path,
     sakura.clicks("Accept proposal")
     sakura.clicks("Accept proposal")
     sakura.opens(sakura.page.url.replace("/comments", "/edit"))
-    publish(sakura)
+    sakura.circulates_draft("For your comments.")
 
     letter_id = setup_steps.get_only_id(portal, "letter")
     round_ = setup_steps.open_vote(staff, db.read(drafting.get_letter, staff, letter_id=letter_id).latest)
@@ -220,13 +220,6 @@ def edit_with_the_toolbar(sakura):
     sakura.opens(url)
     expect(sakura.page.locator(".editor-notes")).to_contain_text("By March.")
     assert not {"*", "{", "|"} & set(editor.inner_text())
-
-
-def publish(sakura):
-    sakura.opens_publish_page()
-    sakura.fills("Changes and reasons", "For your comments.")
-    sakura.clicks("Publish revision")
-    sakura.sees("Revision published.")
 
 
 def check_lists_and_replacing_everything(sakura):

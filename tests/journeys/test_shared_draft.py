@@ -100,10 +100,8 @@ def accept_one_proposal_and_reject_other(sakura: Person, path: str) -> None:
 
 def publish_next_revision(sakura: Person) -> None:
     sakura.clicks("Edit draft")
-    sakura.opens_publish_page()
-    sakura.fills("Changes and reasons", "The letter will be public.")
-    sakura.clicks("Publish revision")
-    sakura.sees("Revision published.", "We will publish this letter")
+    sakura.circulates_draft("The letter will be public.")
+    sakura.sees("We will publish this letter")
 
 
 def check_outcome(naoko: Person, path: str) -> None:

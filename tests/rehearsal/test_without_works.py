@@ -13,7 +13,6 @@ from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.members import names
 from portal.members import service as members
 from portal.rehearsal.inputs import build_addressee, read_rehearsal_input
-from portal.signoffs.quorum.rules import build_per_category_condition
 from tests.drafting.letters import ENGLISH, FINISHED, GERMAN, JAPANESE, export_to_word, import_document
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 
@@ -73,7 +72,6 @@ def test_contact_column_is_read_as_email_only_if_there_is_no_email_column():
 def test_members_without_a_category_sort_last_and_form_no_category():
     rows = [members.MemberRow({"en": "A"}), members.MemberRow({"en": "B"}, category="music")]
     assert names.sort_members(rows, "category") == (rows[1], rows[0])
-    assert build_per_category_condition(["", "music"]) == build_per_category_condition(["music"])
     assert not is_industry_category("")
 
 

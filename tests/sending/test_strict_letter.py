@@ -67,7 +67,6 @@ def test_forms_warn_only_if_nobody_can_confirm(site, office, level, has_colleagu
     urls = client.application.url_map.bind("")
     for path in (
         urls.build("signoffs.record", {"round_id": vote.id, "member_id": office.members[ACME]}),
-        f"/rounds/{vote.id}/correct",
         f"/drafts/{office.letter.id}/edited?as=correction",
     ):
         page = client.get(path)

@@ -98,11 +98,11 @@ def test_deadline_that_is_too_close_is_replaced_with_a_notice(site, office):  # 
     assert list_rounds(office)[0].deadline > office.staff.at + timedelta(days=12)
 
 
-def test_open_vote_page_defaults_to_terms_of_previous_round(site, office):  # noqa: F811
+def test_review_defaults_to_terms_of_previous_round(site, office):  # noqa: F811
     view = office.send(rule="unanimity", visibility=signoffs.Visibility.counts)
     db.run(signoffs.cancel_round, office.staff, round_id=view.id, reason="Too early.")
-    fields = read_review_form(site.get(office.staff, f"/drafts/{office.letter.id}/rounds/new"))
-    assert (fields["rule.1.at_least"], fields["visibility"]) == (["1"], ["counts"])
+    fields = read_review_form(site.get(office.staff, f"/drafts/{office.letter.id}/review"))
+    assert (fields["threshold"], fields["visibility"]) == (["unanimity"], ["counts"])
 
 
 @pytest.mark.integration

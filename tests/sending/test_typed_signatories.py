@@ -12,9 +12,7 @@ from portal.campaigns import service as campaigns
 from portal.campaigns.models import Participation
 from portal.drafting import working_copy
 from portal.letters.preflight import service as preflight
-from portal.signoffs.requests.service import request_signature
 from tests.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
-from tests.signoffs.rounds.review_form import read_review_form
 
 NAME = "Withdrawn Wharf Ltd"
 CHECKBOX = 'name="accept_typed_signatories"'
@@ -45,25 +43,6 @@ def test_review_sends_typed_signatories_only_when_confirmed(site, office):  # no
     assert "Thank you." in page
     assert office.column("SELECT id FROM round") == []
     press(site, page, 303, send="1", accept_typed_signatories="y")
-
-
-@pytest.mark.integration
-def test_new_round_page_needs_someone_to_ask_and_typed_signatories_confirmed(site, office):  # noqa: F811
-    type_signatories(office)
-    invite_and_publish(office)
-    path, client = f"/drafts/{office.letter.id}/rounds/new", site.client(office.staff)
-    page = site.get(office.staff, path)
-    assert "has no signer or user to ask" in page
-    assert "Add at least one signer" in client.post(path, data={**read_review_form(page), "open": "1"}).text
-    acme, unasked = office.members["Acme, Inc."], [office.members["Delta Ltd"]]
-    signer = {"member_id": acme, "name": "Jane Smith", "email": "jane@acme.example"}
-    db.run(request_signature, office.staff, letter_id=office.letter.id, **signer)
-    db.run(campaigns.invite_members, office.staff, campaign_id=office.letter.campaign_id, member_ids=unasked)
-    fields = {**read_review_form(site.get(office.staff, path)), "open": "1"}
-    rejected = client.post(path, data=fields)
-    assert (rejected.status_code, CHECKBOX in rejected.text) == (409, True)
-    assert client.post(path, data={**fields, "accept_typed_signatories": "y"}).status_code == 303
-    assert office.column("SELECT member_id FROM roll_entry") == [acme]
 
 
 @pytest.mark.variation

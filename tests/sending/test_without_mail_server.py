@@ -10,7 +10,7 @@ from portal.notifications import mailer, outbox
 from portal.notifications.delivery import can_deliver, deliver_due
 from portal.ops.settings import store
 from portal.sending import service as sending
-from portal.signoffs.rounds.preview import RoundTerms
+from portal.signoffs.rounds.terms import RoundTerms
 from tests.identity.pages import small_app
 from tests.sending.test_mail_outage import relay
 from tests.support.servers import free_port

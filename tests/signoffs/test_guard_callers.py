@@ -22,12 +22,14 @@ from portal.core.errors import (
 )
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
+from portal.drafting import service as drafting
 from portal.drafting.antitrust import holds
-from portal.drafting.corrections import build_corrected_document, publish_editorial_revision
+from portal.drafting.corrections import publish_editorial_revision
 from portal.drafting.discussion import proposals
 from portal.drafting.discussion.comments import moderate_comment
 from portal.drafting.docx.importer import import_word_edits
 from portal.drafting.text.edits import make_rewording
+from portal.drafting.text.plain_text import parse_document
 from portal.drafting.visibility import Audience, SharingMode
 from portal.members import service as members
 from portal.members.models import Member
@@ -410,8 +412,8 @@ def test_passage_held_for_counsel_is_published_in_no_kind_of_revision(scenario):
     def change(_code, text):
         return text.replace("Yet in response", "None of us will license before March. Yet in response", 1)
 
-    texts = corrections.texts(scenario, change)
-    document = db.fetch(build_corrected_document, scenario.round.revision_id, texts)
+    published = db.fetch(drafting.load_revision, scenario.round.revision_id).document
+    document = parse_document(published.languages, published.prevails, corrections.texts(scenario, change))
     passages = list(holds.iter_screened_texts(document))
     assert db.run(holds.hold_letter_texts, staff, letter_id, scenario.campaign_id, passages)
     calls = {

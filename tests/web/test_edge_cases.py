@@ -16,7 +16,7 @@ from portal.correspondence.forms import ConfirmDeliveryForm, DispatchForm, FailD
 from portal.evidence.views.exhibits import ExhibitForm
 from portal.letters.verification import service as verification
 from portal.letters.views import letters as letter_views
-from portal.signoffs.forms.opening import RoundForm
+from portal.signoffs.forms.opening import RoundTermsForm
 from portal.web.parameters import get_int_parameter
 from tests.application.small_app import client_of, client_with_new_seat, submit
 from tests.correspondence.conftest import app_and_letter, make_scenario  # noqa: F401 - fixtures
@@ -141,7 +141,7 @@ def test_invalid_integer_parameter_falls_back_to_default(minimal_app, text, numb
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    "form", [ExhibitForm, RoundForm, DispatchForm, ConfirmDeliveryForm, FailDeliveryForm, ResponseForm]
+    "form", [ExhibitForm, RoundTermsForm, DispatchForm, ConfirmDeliveryForm, FailDeliveryForm, ResponseForm]
 )
 @pytest.mark.parametrize(
     ("value", "accepted"),

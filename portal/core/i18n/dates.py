@@ -13,7 +13,6 @@ from typing import Final
 from zoneinfo import ZoneInfo, available_timezones
 
 from babel import Locale, UnknownLocaleError
-from babel.core import get_global
 from babel.dates import format_date, format_skeleton, format_time, get_datetime_format
 
 from portal.core.i18n.era import format_era_date
@@ -52,21 +51,6 @@ def list_time_zones() -> tuple[str, ...]:
 _REGIONS: Final = frozenset(
     {"Africa", "America", "Antarctica", "Asia", "Atlantic", "Australia", "Europe", "Indian", "Pacific"}
 )
-
-
-def get_country_time_zone(code: str, at: datetime) -> str | None:
-    """Return the time zone of a country (ISO 3166-1 alpha-2).
-
-    Returns None unless all of the country's zones have the same UTC offset at *at*.
-    """
-    zone_names = [
-        name for name in get_global("territory_zones").get(code.upper(), ()) if name in list_time_zones()
-    ]
-    return (
-        zone_names[0]
-        if len({at.astimezone(ZoneInfo(name)).utcoffset() for name in zone_names}) == 1
-        else None
-    )
 
 
 def format_day(day: date, style: DateStyle, *, weekday: bool = False) -> str:

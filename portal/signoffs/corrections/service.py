@@ -43,7 +43,7 @@ from portal.signoffs.corrections.models import Amendment, Correction
 from portal.signoffs.corrections.pending import find_pending_correction
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import Round
-from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES, validate_reason
+from portal.signoffs.preconditions import validate_reason
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.rounds.extension import store_extension
@@ -105,24 +105,6 @@ class Confirmation:
     extend: bool = False
 
 
-def propose_correction(
-    session: Session, act: Actor, *, round_id: str, shown: str, texts: Mapping[str, str], reason: str
-) -> CorrectionView:
-    """Propose *texts* (by language, in the editing format) as a correction of the round's text.
-
-    *shown* is the digest of the text that was displayed. Nothing changes until another person confirms.
-    Raises `ValidationError` for changes beyond spelling, punctuation or layout, `StaleDataError` if the text
-    has changed, and `Conflict` if another correction is pending or the round has ended.
-    """
-    view = _lock_for_proposal(session, act, round_id)
-    if shown != view.revision_digest:
-        raise StaleDataError(STALE_CONTENT_MESSAGES["revision"])
-    document = draft_corrections.build_corrected_document(session, view.revision_id, texts)
-    row = _store_proposal(session, act, view, document, reason)
-    draft_corrections.screen_correction(session, act, letter_id=view.letter_id, document=document)
-    return _to_correction_view(session, row)
-
-
 def submit_working_copy(
     session: Session, act: Actor, *, round_id: str, shown: str, reason: str, confirmation: Confirmation | None
 ) -> bool:
@@ -130,12 +112,18 @@ def submit_working_copy(
 
     If *shown* is a `LetterEdit.digest` that covers the campaign's changed recipient, that is corrected too.
     With *confirmation*, which needs a step-up proof, it is applied at once unless a second person must
-    confirm it or counsel must clear it. See `propose_correction` and `confirm_correction` for the errors.
+    confirm it or counsel must clear it.
+
+    Raises `ValidationError` for changes beyond spelling, punctuation or layout, `StaleDataError` if the draft
+    has changed, and `Conflict` if another correction is pending or the round has ended. See also
+    `confirm_correction`.
     """
     if confirmation is not None:
         require_permission(act, Permission.correction_confirm, about=step_up_binding(round_id, shown))
         drafting.lock_letter_campaign(session, get_round_row(session, round_id).letter_id)
-    view = _lock_for_proposal(session, act, round_id)
+    require_permission(act, Permission.correction_propose)
+    view = build_round_view(session, db.lock_row(session, Round, round_id))
+    _require_open(view, act)
     drafting.lock_letter(session, view.letter_id)
     document = working_copy.parse_working_copy(session, act, letter_id=view.letter_id)
     addressee = None if shown == document.digest else recipients.find_corrected_addressee(session, view)
@@ -149,20 +137,13 @@ def submit_working_copy(
     return True
 
 
-def _lock_for_proposal(session: Session, act: Actor, round_id: str) -> RoundView:
-    require_permission(act, Permission.correction_propose)
-    view = build_round_view(session, db.lock_row(session, Round, round_id))
-    _require_open(view, act)
-    return view
-
-
 def _store_proposal(
     session: Session,
     act: Actor,
     view: RoundView,
     document: Document,
     reason: str,
-    addressee: Mapping[str, Any] | None = None,
+    addressee: Mapping[str, Any] | None,
 ) -> Correction:
     """Validate, store and log a proposed correction, and ask for a second person if one is needed."""
     if find_pending_correction(session, view.id) is not None:

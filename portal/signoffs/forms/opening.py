@@ -1,4 +1,4 @@
-"""The forms for a round's terms, and the state of their rule editor."""
+"""The form for a round's terms, and the state of its rule editor."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any, Final
 from flask import request
 from flask_babel import lazy_gettext as _l
 from werkzeug.datastructures import MultiDict
-from wtforms import BooleanField, DateTimeLocalField, HiddenField, IntegerField, RadioField, TextAreaField
+from wtforms import BooleanField, DateTimeLocalField, IntegerField, RadioField, TextAreaField
 from wtforms.validators import InputRequired, Length, NumberRange, Optional
 
 from portal.core.errors import FieldError, ValidationError
@@ -22,7 +22,7 @@ from portal.signoffs.quorum import builder
 from portal.signoffs.quorum.evaluation import parse_rule
 from portal.signoffs.quorum.rules import RULE_PRESETS
 from portal.signoffs.rounds.frame import has_schedule
-from portal.signoffs.service import OpeningDigests, RoundTerms
+from portal.signoffs.service import RoundTerms
 from portal.web.context import current_language
 from portal.web.forms import Form, validate_year
 from portal.web.jinja.filters import get_user_timezone
@@ -31,15 +31,6 @@ DEFAULT_ROUND_DURATION: Final = timedelta(weeks=2)
 """The default length of a round."""
 _MIN_TIME_TO_DEADLINE: Final = timedelta(days=2)
 """How far ahead an earlier deadline must be to be offered again."""
-DEFAULT_SUPPLEMENT_RULE: Final = {"kind": "count", "at_least": 1}
-"""The default rule for a supplement: one approval is enough."""
-PRESET_LABELS: Final[Mapping[str, LazyMessage]] = {
-    "simple majority": msg("Simple majority"),
-    "two thirds": msg("Two-thirds"),
-    "unanimity": msg("Unanimity"),
-    "each category": msg("Majority, with a signature from every category"),
-}
-"""Labels for the quorum rule presets."""
 CONDITION_KIND_LABELS: Final[Mapping[str, LazyMessage]] = {
     "share": msg("Proportion of members"),
     "count": msg("Number of signatures"),
@@ -155,37 +146,6 @@ class RoundTermsForm(Form):
         return builder.condition_to_tree(rule["condition"])
 
 
-class RoundForm(RoundTermsForm):
-    """The form that opens a round on a published revision.
-
-    Hidden fields hold the displayed digests (`OpeningDigests`). ``members`` holds a short digest of each roll
-    entry, so that the page can highlight those that changed.
-    """
-
-    revision = HiddenField()
-    roll = HiddenField()
-    rule = HiddenField()
-    frame = HiddenField()
-    consents = HiddenField()
-    terms = HiddenField()
-    members = HiddenField()
-
-    @property
-    def displayed_digests(self) -> OpeningDigests:
-        """The digests of the displayed content."""
-        return OpeningDigests(**{name: self[name].data or "" for name in OpeningDigests.__dataclass_fields__})
-
-    def show_members(self, digests: Mapping[str, str]) -> set[str]:
-        """Store the roll's digests (by member id) in ``members`` and return the ids that changed.
-
-        Members that were added or removed count as changed.
-        """
-        current = {f"{member_id}:{digest[7:19]}" for member_id, digest in digests.items()}
-        previous = set((self.members.data or "").split())
-        self.members.data = " ".join(sorted(current))
-        return {entry.partition(":")[0] for entry in previous ^ current} if previous else set()
-
-
 @dataclass
 class RuleEditorState:
     """The rule editor's state: the conditions as entered, their errors, and the parsed rule if valid.
@@ -215,14 +175,11 @@ def read_rule_editor(
     categories = sorted({line.category for line in lines} - {""})
     form_data = (entries or request.form).to_dict(flat=False)
     tree = builder.parse_rule_form(form_data)
-    default = DEFAULT_SUPPLEMENT_RULE if supplement else RULE_PRESETS["two thirds"]
+    default = {"kind": "count", "at_least": 1} if supplement else RULE_PRESETS["two thirds"]
     default_tree = builder.condition_to_tree(form.earlier_condition or default)
     editor = RuleEditorState(tree if tree and tree.is_group else default_tree)
     editor.complete = (request.method == "GET" and not entries) or form.validate()
-    preset, action = request.form.get("start", ""), request.form.get("do", "")
-    if preset in PRESET_LABELS:
-        editor.tree = builder.build_preset_tree(preset, categories)
-    elif action:
+    if action := request.form.get("do", ""):
         kind = request.form.get(f"{action.partition(' ')[2]}.new", "")
         editor.tree = builder.edit_rule_tree(editor.tree, action, kind, next(iter(categories), ""))
     try:
@@ -251,8 +208,8 @@ def get_default_deadline() -> datetime:
 
 
 def list_hidden_rule_kinds(categories: Sequence[str], frame: Mapping[str, Any]) -> set[str]:
-    """Return the conditions and presets that make no sense without categories or works lists."""
-    hidden = set() if categories else {"category_at_least", "each category"}
+    """Return the conditions that make no sense without categories or works lists."""
+    hidden = set() if categories else {"category_at_least"}
     return hidden if has_schedule(frame) else hidden | {"works_at_least"}
 
 

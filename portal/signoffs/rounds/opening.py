@@ -1,9 +1,9 @@
-"""Open a voting round and add members to its roll. `portal.signoffs.rounds.preview` has the preview."""
+"""Open a voting round and add members to its roll."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from itertools import chain
@@ -18,7 +18,7 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
+from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
@@ -48,7 +48,6 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.recipients import RequestedSigner
 from portal.signoffs.requests.stage import build_supporter_stage
 from portal.signoffs.rounds import frame, preflight, readiness
-from portal.signoffs.rounds.preview import OpeningDigests, RoundTerms, compute_opening_digests
 from portal.signoffs.rounds.queries import build_round_view, get_roll, get_round_row
 from portal.signoffs.rounds.roll import (
     Rule,
@@ -60,23 +59,11 @@ from portal.signoffs.rounds.roll import (
     serialize_roll_line,
 )
 from portal.signoffs.rounds.signed_names import get_signed_roll
+from portal.signoffs.rounds.terms import RoundTerms
 from portal.signoffs.sign_on.lifecycle import lapse_requests
 
 MAX_OFFICERS: Final = 20
 _DECISION_DAYS: Final = 14
-
-STALE_PREVIEW_MESSAGES: Final[Mapping[str, LazyMessage]] = {
-    "revision": msg("A newer revision has been published. Review it first."),
-    "roll": msg("The eligible members or their details have changed. Review the list again."),
-    "rule": msg("The quorum rule has changed. Review it before sending the letter for signature."),
-    "frame": msg("The recipient, exhibits or other letter details have changed. Review them again."),
-    "consents": msg("The consent wording has changed. Read it again."),
-    "terms": msg(
-        "The deadline, number of countersignatures or visibility setting has changed. Review the "
-        "settings again."
-    ),
-}
-"""Error message for each field of `OpeningDigests` that has changed since the preview."""
 
 
 def open_round(
@@ -88,7 +75,6 @@ def open_round(
     deadline: datetime,
     visibility: Visibility = Visibility.nothing,
     officers_needed: int = 1,
-    seen: OpeningDigests | None = None,
     seal: readiness.SealFacts | None = None,
     include_invited: bool = False,
     also: Collection[str] = (),
@@ -104,16 +90,16 @@ def open_round(
     rounds are asked to sign again.
 
     *rule* is anything that `parse_rule` accepts, with members named by id. *deadline* must be timezone-aware.
-    *seen* holds the digests from the preview, if there was one. *seal* describes the sealing key, if the
-    caller knows it. *include_invited* and *also* widen the roll (see `build_roll`). Without *notify*, the
-    caller emails the members. Without *accept_typed_signatories*, signatories typed into the text block the
-    round. A caller that accepts them must show the warning, or have had it confirmed.
+    *seal* describes the sealing key, if the caller knows it. *include_invited* and *also* widen the roll (see
+    `build_roll`). Without *notify*, the caller emails the members. Without *accept_typed_signatories*,
+    signatories typed into the text block the round. A caller that accepts them must show the warning, or have
+    had it confirmed.
     *only*, if given, holds the ids of the whole roll, which may be empty if there is no minimum.
     With *pause_at_deadline*, a round without a quorum waits 14 days for staff to extend or end it, instead of
     lapsing. This does not apply to a supplement.
 
-    Raises `ValidationError` for an invalid rule, `Conflict` if a readiness check or the preflight blocks the
-    round, and `StaleDataError` if anything in *seen* has changed.
+    Raises `ValidationError` for an invalid rule, and `Conflict` if a readiness check or the preflight blocks
+    the round.
     """
     require_permission(act, Permission.round_open)
     letter = _lock_letter_and_campaign(session, letter_id)
@@ -126,10 +112,6 @@ def open_round(
     _validate_officer_count(officers_needed)
     terms = RoundTerms(deadline.astimezone(UTC), visibility, officers_needed)
     letter_frame = frame.build_frame(session, act, letter, lines)
-    if seen is not None:
-        _require_preview_current(
-            seen, compute_opening_digests(letter, lines, parsed_rule, letter_frame, terms)
-        )
     checks = _run_checks(session, act, letter, lines, parsed_rule, letter_frame, terms=terms, seal=seal)
     _require_ready(checks, accept_typed_signatories=accept_typed_signatories)
     row = _insert_round(
@@ -319,13 +301,6 @@ def find_roll_obstacles(
         elif member.id in signed_ids:
             obstacles[member.id] = msg("%(company)s has already signed this letter.", company=name)
     return obstacles
-
-
-def _require_preview_current(displayed: OpeningDigests, current: OpeningDigests) -> None:
-    """Raise `StaleDataError` if anything has changed since the preview (invariant 2, applied to staff)."""
-    for name, digest in vars(current).items():
-        if getattr(displayed, name) != digest:
-            raise StaleDataError(STALE_PREVIEW_MESSAGES[name])
 
 
 def _build_log_payload(view: RoundView, roll_size: int) -> dict[str, Any]:

@@ -19,12 +19,9 @@ from portal.core.errors import FieldError, NotFound, PortalError, ValidationErro
 from portal.core.i18n.messages import msg
 from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
-from portal.drafting import corrections as draft_corrections
 from portal.drafting import service as drafting
-from portal.drafting.forms.letters import build_letter_field
 from portal.drafting.imports.service import list_import_notices, list_remaining_doubts
 from portal.drafting.service import order_languages
-from portal.drafting.text.plain_text import remove_ids
 from portal.drafting.text.redline import compare_languages, group_redline_rows
 from portal.signoffs import service, tally
 from portal.signoffs.corrections import edits, objections
@@ -41,7 +38,7 @@ from portal.signoffs.views.base import (
 )
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
-from portal.web.forms import Form, StepUpForm
+from portal.web.forms import StepUpForm
 from portal.web.installation import current_settings
 from portal.web.responses import flash_and_redirect, flash_problem
 
@@ -49,16 +46,6 @@ _PROPOSED_MESSAGE: Final = msg("Correction proposed. It will take effect once co
 _CORRECTED_MESSAGE: Final = msg("Text corrected.")
 _MIN_OBJECTION_HOURS: Final = 2
 _MAX_OBJECTION_HOURS: Final = 999
-
-
-class ProposeCorrectionForm(Form):
-    """The reason for a correction. The page adds a text field for each language."""
-
-    shown = HiddenField()
-    reason = TextAreaField(
-        _l("Description and reason"),
-        validators=[InputRequired(_l("Describe the correction.")), Length(max=2_000)],
-    )
 
 
 class _ConfirmationForm(StepUpForm):
@@ -103,8 +90,14 @@ class ConfirmCorrectionForm(_ConfirmationForm):
         return step_up_binding(self.correction.data or "", self.shown.data or "")
 
 
-class _EditForm(ProposeCorrectionForm, _ConfirmationForm):
+class _EditForm(_ConfirmationForm):
     """The reason for an edit that is a correction and, for a secretariat of one, its confirmation."""
+
+    shown = HiddenField()
+    reason = TextAreaField(
+        _l("Description and reason"),
+        validators=[InputRequired(_l("Describe the correction.")), Length(max=2_000)],
+    )
 
 
 class ObjectionForm(DisplayBoundForm):
@@ -285,40 +278,6 @@ def _describe_change(
             "can_choose_period": _can_choose_period(view),
         },
     }
-
-
-@route(bp, "/rounds/<round_id>/correct", Permission.correction_propose, methods=("GET", "POST"))
-def correct(round_id: str) -> ResponseReturnValue:
-    """Propose a correction in a separate editor. No page links here: see `edited`."""
-    act = current_actor()
-    view = db.read(service.get_round, act, round_id=round_id)
-    texts = db.fetch(draft_corrections.load_revision_sources, view.revision_id)
-    fields = {f"text_{code}": build_letter_field(code) for code in texts}
-    form = type("CorrectionForm", (ProposeCorrectionForm,), fields)()
-    for code, text in texts.items():
-        if not form[f"text_{code}"].raw_data:
-            form[f"text_{code}"].data = remove_ids(text)
-    if form.validate_on_submit():
-        with form.catch_errors(PortalError, excluding=NotFound, inline=False):
-            db.run(
-                corrections.propose_correction,
-                act,
-                round_id=round_id,
-                shown=form.shown.data or "",
-                texts={code: form[f"text_{code}"].data for code in texts},
-                reason=form.reason.data or "",
-            )
-            return flash_and_redirect(_PROPOSED_MESSAGE, "signoffs.correction", round_id=round_id)
-    refresh_shown_field(form, view.revision_digest, STALE_CONTENT_MESSAGES["revision"])
-    page = render_template(
-        "signoffs/correct.html",
-        round=view,
-        form=form,
-        problems=form.problems,
-        codes=order_languages(tuple(texts), current_language()),
-        accepts_answers=view.accepts_answers(act.at),
-    )
-    return page, form.status_code
 
 
 @route(bp, "/rounds/<round_id>/correction", Permission.correction_propose)

@@ -34,7 +34,6 @@ from portal.signoffs.corrections import service as corrections
 from portal.signoffs.offline.queries import get_offline_answer
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.works import service as works
-from tests.application.access import campaign
 from tests.application.access.world import PASSWORD, World
 from tests.support.scenarios.images import make_image
 
@@ -104,19 +103,6 @@ def _extend(world: World) -> Body:
     }  # fmt: skip
 
 
-def _open_vote(world: World) -> Body:
-    """Build the form that opens a round, with the digests that its page displays."""
-    rule = {"kind": "count", "at_least": 1}
-    deadline = datetime.fromisoformat(_SOON).replace(tzinfo=ZoneInfo("Asia/Tokyo"))
-    letter_id, terms = world.things["own"]["letter_id"], signoffs.RoundTerms(deadline)
-    preview = _read(signoffs.preview_round, letter_id=letter_id, rule=rule, terms=terms, include_invited=True)
-    return {
-        **vars(preview.seen), "rule.kind": "all", "rule.1.kind": "count", "rule.1.at_least": "1",
-        "abstentions": "against", "reservations": "count", "deadline": _SOON, "visibility": "nothing",
-        "officers_needed": "1", "open": "yes",
-    }  # fmt: skip
-
-
 def _sign(world: World, name: str = "round_id") -> Body:
     round_, own = _round(world, name), world.things["own"]
     submission = db.read(
@@ -166,12 +152,6 @@ def _lift_reservation(world: World) -> Body:
     )
     assert reserved.reservation is not None
     return {"shown": reserved.reservation.digest}
-
-
-def _correct(world: World) -> Body:
-    round_ = _round(world)
-    texts = campaign.corrected_texts(round_, "A comma.")
-    return {"shown": round_.revision_digest, "reason": "A comma.", "text_en": texts["en"]}
 
 
 def _pending_correction(world: World) -> Body:
@@ -389,7 +369,6 @@ BODIES: Mapping[str, BodySource] = {
     "drafting.new": lambda _world: {"text": examples.load_example_brief("brief.toml", datetime.now(UTC).date())},
     "drafting.upload_image": lambda _world: {"image": (io.BytesIO(make_image()), "chart.png")},
     "drafting.paste": {"html": "<p>Pasted text.</p>"},
-    "drafting.publish": lambda world: {"note": "Clearer.", **_edit_text(world)},
     "drafting.read": {},
     "drafting.take_word": {"file": "0" * 64, "audience": "staff", "do": "discard"},
     "drafting.word": lambda world: {"file": (io.BytesIO(_revision_docx(world)), "letter.docx")},
@@ -475,7 +454,6 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.cancel": {"reason": "A mistake."},
     "signoffs.close": {},
     "signoffs.confirm_correction": _pending_correction,
-    "signoffs.correct": _correct,
     "signoffs.discard_edits": lambda world: {"shown": _round(world).revision_digest},
     "signoffs.edited": lambda world: {"shown": _round(world).revision_digest, "reason": "A comma."},
     "signoffs.countersign": _countersign,
@@ -494,7 +472,6 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.lift": _lift_reservation,
     "signoffs.object_to": lambda world: {"shown": _round(world, "corrected_round_id").revision_digest},
     "signoffs.remind": {"all": "yes"},
-    "signoffs.open": _open_vote,
     "signoffs.refuse": {"refuse-reason": "The name is wrong."},
     "signoffs.record": _record_answer,
     "signoffs.record_late": _record_answer,

@@ -25,7 +25,6 @@ from portal.drafting import read_confirmations, visibility, working_copy
 from portal.drafting import service as drafting
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
-from portal.drafting.corrections import load_revision_sources
 from portal.drafting.discussion import comments, policy, proposals
 from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.wizard import service as wizard
@@ -44,6 +43,7 @@ from portal.signoffs.offline.validation import OfflineAnswerSource
 from portal.signoffs.requests import service as requests
 from portal.tasks import service as tasks
 from portal.works import service as works
+from tests.support.scenarios.corrections import load_texts, propose_texts
 
 WORKS = (
     "作品名,英題,種別,発表年,URL\n"
@@ -377,9 +377,8 @@ def _add_corrected_vote(
     colleague = replace(staff, person_id=actors[0].person_id)  # The proposer cannot also confirm.
     for reason in ("A comma.", "Another comma."):
         view = db.read(signoffs.get_round, staff, round_id=round_.id)
-        texts = corrected_texts(view, reason)
-        target = {"round_id": view.id, "shown": view.revision_digest}
-        correction = db.run(corrections.propose_correction, colleague, **target, texts=texts, reason=reason)
+        texts = _correct_texts(view, reason)
+        correction = db.run(propose_texts, colleague, round_id=view.id, texts=texts, reason=reason)
         if reason == "A comma.":
             confirmer = replace(staff, at=datetime.now(UTC))
             db.run(
@@ -394,11 +393,9 @@ def _add_corrected_vote(
     result.shared["corrected_round_id"] = round_.id
 
 
-def corrected_texts(view: signoffs.RoundView, reason: str) -> dict[str, str]:
+def _correct_texts(view: signoffs.RoundView, reason: str) -> dict[str, str]:
     """Return the round's text with a comma added to its longest English paragraph that is not a demand."""
-    texts = db.read(
-        lambda session, _act: load_revision_sources(session, view.revision_id), system_actor(view.opened_at)
-    )
+    texts = db.fetch(load_texts, view.revision_id)
     longest = max((line for line in texts["en"].splitlines() if line[:1].isalpha()), key=len)
     return {"en": texts["en"].replace(longest, longest.replace(" ", ", ", len(reason) // 8), 1)}
 

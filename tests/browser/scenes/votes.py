@@ -11,7 +11,6 @@ from portal.core.actor import Actor
 from portal.core.errors import NotFound
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.drafting import corrections as drafts
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.members.models import Member
@@ -22,6 +21,7 @@ from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from tests.application import demo_after_issue
 from tests.browser.scenes.director import Director, staff
+from tests.support.scenarios.corrections import load_texts, propose_texts
 
 
 def show_offline_answer(director: Director) -> None:
@@ -73,12 +73,11 @@ def correct_typo(round_id: str, meanwhile: Callable[[], object] = lambda: None) 
     """Propose adding a comma, call *meanwhile*, and have a second staff user confirm the correction."""
     act = staff(Role.case_manager)
     round_ = db.read(signoffs.get_round, act, round_id=round_id)
-    texts = db.read(lambda session, _act: drafts.load_revision_sources(session, round_.revision_id), act)
+    texts = db.fetch(load_texts, round_.revision_id)
     correction = db.run(
-        corrections.propose_correction,
+        propose_texts,
         act,
         round_id=round_id,
-        shown=round_.revision_digest,
         reason="A comma was missing.",
         texts={code: text.replace("Yet in response", "Yet, in response", 1) for code, text in texts.items()},
     )
@@ -96,9 +95,8 @@ def correct_typo(round_id: str, meanwhile: Callable[[], object] = lambda: None) 
 
 
 def show_correction(director: Director) -> None:
-    """Show the correction editor, then a correction to the confirming staff user and to a member that had approved."""
+    """Show a correction to the confirming staff user and to a member that had approved."""
     round_id = director.ids("round", "state = 'open'")[0]
-    director.run_as("sakura", lambda walker: walker.visit(f"/rounds/{round_id}/correct"))
     correct_typo(
         round_id,
         lambda: director.run_as("sakura", lambda walker: walker.visit(f"/rounds/{round_id}/correction")),

@@ -12,8 +12,7 @@ from portal.audit import log
 from portal.audit.keys import load_or_make_signer
 from portal.core.actor import system_actor
 from portal.core.errors import ValidationError
-from portal.drafting import corrections, images, working_copy
-from portal.drafting import service as drafting
+from portal.drafting import images, working_copy
 from portal.drafting.imports.service import copy_letter
 from portal.drafting.text.document import Block, BlockKind, BodyImage
 from portal.drafting.text.plain_text import append_to_body
@@ -93,17 +92,9 @@ def test_text_cannot_use_another_stored_file_or_misstate_an_image(app, scenario)
     evidence = make_image(colour="maroon")
     file = app.extensions["rensho-house"].files.put(evidence)
     uploaded, before = store(app, scenario, "olive"), get_saved_texts(scenario)
-    revision_id = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).latest.id
     for body_image in (BodyImage(**describe_image(evidence)), replace(uploaded, width=1)):
         with pytest.raises(ValidationError):
             scenario.publish(change=with_image(body_image))
-        texts = {"en": with_image(body_image)("en", before["en"])}
-        with pytest.raises(ValidationError):
-            db.read(
-                lambda s, _act, t: corrections.build_corrected_document(s, revision_id, t),
-                scenario.staff,
-                texts,
-            )
     assert get_saved_texts(scenario) == before
     assert client_of(app, scenario.staff).get(f"/drafts/image?of={file}").status_code == 404
 

@@ -107,10 +107,8 @@ def test_imported_file_replaces_draft_only_when_saved(staff, scenario, imported_
     data = export_to_word(import_document(ENGLISH.replace("January", "March")))
     preview = edit(staff, scenario, file=(io.BytesIO(data), "a.docx"), **{"import": "yes"})
     assert read_texts(scenario) == before
-    response = staff.post(
-        f"/drafts/{scenario.letter_id}/edit", data={**get_form_fields(preview.text), "publish": "yes"}
-    )
-    assert "<ins>March</ins>" in staff.get(response.location).text
+    staff.post(f"/drafts/{scenario.letter_id}/edit", data=get_form_fields(preview.text))
+    assert "<ins>March</ins>" in staff.get(f"/drafts/{scenario.letter_id}/review").text
 
 
 def test_the_editor_keeps_hidden_section_ids_and_the_digest(staff, scenario):

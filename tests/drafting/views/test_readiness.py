@@ -61,7 +61,7 @@ def test_text_sent_to_counsel_blocks_publishing_until_cleared(app: Flask, scenar
         scenario, "The Members do not oppose", "None of the Members will license. The Members do not oppose"
     )
     staff = client_of(app, scenario.staff)
-    assert "Consider checking with counsel" in staff.get(f"/drafts/{scenario.letter_id}/publish").text
+    assert "Consider checking with counsel" in staff.get(f"/drafts/{scenario.letter_id}/review").text
     html = ask_counsel(staff, scenario)
     with pytest.raises(Conflict, match="for competition law concerns before members can see it"):
         scenario.publish()

@@ -48,7 +48,7 @@ from tests.letters.histories.base import CheckedCampaign
 from tests.letters.histories.world import ADDRESSEE, COMPANIES, TITLE, build_rows, register_company
 from tests.signoffs.histories.base import publish_texts
 from tests.signoffs.scenario import AT
-from tests.support.scenarios.corrections import correct_address
+from tests.support.scenarios.corrections import correct_address, propose_texts
 
 TEXT = "# Use of our works\n\n## Request\n\nWe have seen {} in your output. Please stop using our works.\n"
 HARMLESS = "several scenes"
@@ -584,9 +584,8 @@ class LetterMachine(CheckedCampaign):
         text = self.text.replace(*((plain, with_comma) if plain in self.text else (with_comma, plain)))
         scope, window = {"round_id": self.vote.id}, timedelta(hours=12)
         proposal = self.require(
-            corrections.propose_correction,
+            propose_texts,
             self.staff,
-            shown=self.get_round().revision_digest,
             texts={"en": text},
             reason="A typo.",
             **scope,

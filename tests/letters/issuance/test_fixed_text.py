@@ -81,13 +81,11 @@ def test_editor_in_an_old_tab_returns_the_text_and_links_to_the_issued_letter(si
 
 def test_forms_are_refused_but_programs_are_not(site, proposal):
     staff, (draft, revision, passage) = site.scenario.staff, get_paths(site.scenario)
-    for suffix in ("edit", "publish"):
-        response = site.client(staff).get(f"{draft}/{suffix}", follow_redirects=True)
-        assert (response.request.path, REFUSAL in response.text) == (revision, True)
+    response = site.client(staff).get(f"{draft}/edit", follow_redirects=True)
+    assert (response.request.path, REFUSAL in response.text) == (revision, True)
     typed = "Words that were typed."
     for path, fields in (
         (f"{draft}/edit", {"text_en": typed}),
-        (f"{draft}/publish", {"note": typed}),
         (f"{passage}/proposals/en", {"en-text": typed}),
         (f"/proposals/{proposal.id}/adapt", {"text": typed}),
         (f"/proposals/{proposal.id}/accept", {}),

@@ -51,9 +51,7 @@ class Portal(Site):
         return db.read(letters.get_issue, self.scenario.staff, issue.id)
 
     def list_pages_before_the_vote(self):
-        paths = (
-            f"/drafts/{self.scenario.letter_id}/{page}" for page in ("readiness", "review", "rounds/new")
-        )
+        paths = (f"/drafts/{self.scenario.letter_id}/{page}" for page in ("readiness", "review"))
         return [self.get(self.scenario.staff, path) for path in paths]
 
 

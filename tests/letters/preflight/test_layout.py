@@ -69,7 +69,7 @@ def test_unchanged_content_is_laid_out_once(portal, monkeypatch):
     calls = []
     monkeypatch.setattr(layout, "_layout_errors", {})
     monkeypatch.setattr(layout, "check_letter_layout", lambda *arguments: calls.append(arguments))
-    portal.get(portal.scenario.staff, f"/drafts/{portal.scenario.letter_id}/rounds/new")
+    portal.get(portal.scenario.staff, f"/drafts/{portal.scenario.letter_id}/review")
     portal.open()
     assert len(calls) == 1
     portal.scenario.carry(0, 1)

@@ -159,7 +159,7 @@ def test_no_vote_opens_on_a_supplement_to_a_withdrawn_letter(portal, monkeypatch
     monkeypatch.setattr(letters, "_end_supplements", lambda *_: [])  # Version 0.2 left the supplement open.
     scenario, issue = portal.scenario, portal.issue()
     scenario.letter_id = db.run(supplements.start_supplement, scenario.staff, issue_id=issue.id)
-    assert "no longer in effect" not in portal.get(scenario.staff, f"/drafts/{scenario.letter_id}/rounds/new")
+    assert "no longer in effect" not in portal.get(scenario.staff, f"/drafts/{scenario.letter_id}/review")
     db.run(letters.withdraw_issue, scenario.staff, issue_id=issue.id, reason="Settled.")
     with pytest.raises(Conflict, match="no longer in effect"):
         portal.open("1")

@@ -322,6 +322,5 @@ def test_abandon_button_discards_letter_with_open_vote(site):  # noqa: F811
     scenario = site.scenario
     page = f"/drafts/{scenario.letter_id}"
     open_vote(site)
-    assert "Editorial" not in site.get(scenario.staff, f"{page}/publish")
     site.post(scenario.staff, f"{page}/abandon", page=page)
     assert "This letter was discarded" in site.get(scenario.staff, page)

@@ -269,6 +269,8 @@ def test_correction_updates_working_copy_only_if_unedited(scenario):
     amend(scenario, act=colleague)
     copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     assert "Yet, in response" in copy["en"].text
+    correction = propose(scenario, lambda _code, text: text.replace("Yet, in", "Yet in"))
+    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     changed = copy["en"].text + "\n\nSomething new.\n"
     db.run(
         working_copy.save_texts,
@@ -277,7 +279,7 @@ def test_correction_updates_working_copy_only_if_unedited(scenario):
         texts={"en": changed},
         versions={"en": copy["en"].version},
     )
-    amend(scenario, lambda _code, text: text.replace("Yet, in", "Yet in"), colleague)
+    confirm(scenario, correction, colleague)
     after = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     assert after["en"].text.strip() == changed.strip()
 

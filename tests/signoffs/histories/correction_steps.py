@@ -16,7 +16,7 @@ from tests.signoffs.histories.expected import CONFLICT, FORBIDDEN, NOT_FOUND, ST
 from tests.signoffs.histories.setup_steps import BaseCampaignMachine
 from tests.signoffs.histories.strategies import MEMBER_INDEX
 from tests.signoffs.histories.vote import APPROVALS, ExpectedAmendment
-from tests.support.scenarios.corrections import correct_address
+from tests.support.scenarios.corrections import correct_address, propose_texts
 
 
 class CorrectionRules(BaseCampaignMachine):
@@ -28,14 +28,12 @@ class CorrectionRules(BaseCampaignMachine):
         """Propose a correction, which has no effect yet."""
         vote, round_id = self.model.votes[-1], self.round_ids[-1]
         wording = vote.wording[0] + ("" if "," in vote.wording else ",")
-        view = db.read(signoffs.get_round, self.staff, round_id=round_id)
         result = self.attempt(
             {CONFLICT} if self.model.over(vote) or vote.proposed else set(),
-            corrections.propose_correction,
+            propose_texts,
             self.staff_user(person),
             "signoffs:correction:proposed",
             round_id=round_id,
-            shown=view.revision_digest,
             texts=reword_texts(self.world.texts, wording),
             reason="A slip of the pen.",
         )

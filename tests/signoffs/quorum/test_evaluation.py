@@ -13,7 +13,6 @@ from portal.signoffs.quorum.evaluation import (
     VoteChoice,
     Voter,
     bind_members,
-    build_per_category_condition,
     describe_quorum_rule,
     evaluate_quorum,
     list_named_members,
@@ -345,7 +344,8 @@ def test_nested_conditions_are_described_with_parentheses():
 
 
 def test_per_category_rule_needs_approval_from_every_category():
-    rule = parse_rule(build_per_category_condition(["music", "animation", "music"]))
+    each = [{"kind": "category_at_least", "category": name, "at_least": 1} for name in ("animation", "music")]
+    rule = parse_rule({"kind": "all", "of": each})
     roll = (Voter("m0", "animation"), Voter("m1", "animation"), Voter("m2", "music"))
     assert not evaluate_quorum(rule, roll, {"m0": VoteChoice.approve, "m1": VoteChoice.approve}).reached
     assert evaluate_quorum(rule, roll, {"m0": VoteChoice.approve, "m2": VoteChoice.approve}).reached

@@ -15,6 +15,7 @@ from portal.signoffs.rounds.coalition import (
 )
 from portal.works.fields.work import WorkRow
 from tests.signoffs.scenario import CONSENTS
+from tests.support.scenarios.voting_site import check_before_sending
 
 NAMES = {
     "m1": {"ja": "株式会社あおば動画", "en": "Aoba Animation Co., Ltd."},
@@ -167,15 +168,8 @@ def preview_paragraph(scenario, act, language="en"):
 
 
 @pytest.mark.variation
-def test_round_freezes_coalition_examples_and_preview_warns_of_unknown_ones(voting):
-    from portal.signoffs import service as signoffs
-    from tests.signoffs.scenario import DEADLINE
-
-    terms = signoffs.RoundTerms(DEADLINE)
-    preview = db.read(
-        signoffs.preview_round, voting.staff, letter_id=voting.letter_id, rule="2/3", terms=terms
-    )
-    item = next(entry for entry in preview.items if entry.code == "examples")
+def test_round_freezes_coalition_examples_and_review_warns_of_unknown_ones(voting):
+    item = next(entry for entry in check_before_sending(voting) if entry.code == "examples")
     assert "gives “Nobody Films” as an example" in item.sentence.render("en")
     voting.open()
     frozen = voting.round.frame["coalition"]

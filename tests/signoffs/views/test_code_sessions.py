@@ -13,7 +13,7 @@ from tests.signoffs.scenario import create_test_campaign
 from tests.signoffs.views.browsing import open_link, sign
 from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
-from tests.support.scenarios.voting_site import open_vote_by_form
+from tests.support.scenarios.voting_site import open_vote
 from tests.support.sessions import restore_step_up
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
@@ -51,7 +51,7 @@ def test_one_browser_signs_two_letters_and_sign_out_ends_both_code_sessions(site
         create_test_campaign, scenario.staff, member_ids=scenario.member_ids
     )
     scenario.publish()
-    request_second_signer(site, other_round_id := open_vote_by_form(site), 0)
+    request_second_signer(site, other_round_id := open_vote(site), 0)
     first = open_link(site)
     second = open_link(site, OTHER, beside=first).press("Approve and sign", title="Director")
     first = start_session(first)

@@ -18,7 +18,7 @@ from tests.signoffs.requests.helpers import configure, latest_token, start_code_
 from tests.signoffs.views.browsing import Page, open_link, sign
 from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
-from tests.support.scenarios.voting_site import SIGN, open_vote_by_form
+from tests.support.scenarios.voting_site import SIGN, open_vote
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 RECEIPT = "Your answer has been recorded."
@@ -35,7 +35,7 @@ def submit_list(site, round_id):
 def revise(site, round_id):
     db.run(signoffs.cancel_round, site.scenario.staff, round_id=round_id, reason="A clearer text.")
     site.scenario.publish("A new name.", change=lambda _code, text: text.replace("Service", "Newcomer"))
-    return open_vote_by_form(site)
+    return open_vote(site)
 
 
 @pytest.mark.both_databases

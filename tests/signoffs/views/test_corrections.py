@@ -5,6 +5,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from portal import db
+from portal.signoffs.corrections.edits import find_edit
 from tests.signoffs.scenario import CONSENTS, STRICT
 from tests.support.scenarios.corrections import add_second_staff_user, texts
 from tests.support.scenarios.voting_site import site  # noqa: F401 - a fixture
@@ -18,19 +20,23 @@ def test_correction_is_proposed_confirmed_and_objected_to_through_pages(site):  
     scenario.sign(0)
     scenario.sign(1, consents={**CONSENTS, "corrections": False})
     vote, colleague = f"/rounds/{scenario.round.id}", add_second_staff_user(scenario, now)
-    fields = {f"text_{code}": text for code, text in texts(scenario, _reword).items()}
+    draft = f"/drafts/{scenario.letter_id}"
+    offer = f"{draft}/edited?as=correction"
 
-    negated = {name: text.replace("do not oppose", "oppose") for name, text in fields.items()}
-    page = site.post(staff, f"{vote}/correct", 422, **negated, reason="A <comma>.").get_data(as_text=True)
+    def edit(old, new):
+        changed = texts(scenario, lambda _code, text: text.replace(old, new))
+        site.post(staff, f"{draft}/edit", **{f"text_{code}": text for code, text in changed.items()})
+        return site.get(staff, offer)
+
+    page = edit("do not oppose", "oppose")
     assert "Change involving a negative (such as “not”)" in page
-    assert "A &lt;comma&gt;." in page
-    assert "The Members oppose" in page
-    added = {name: text.replace("do not oppose", "do not oppose nor hinder") for name, text in fields.items()}
-    assert (
-        "Added text: “nor hinder”" in site.post(staff, f"{vote}/correct", 422, **added, reason="More.").text
-    )
+    assert "Propose correction" not in page
+    edit("do not oppose", "do not oppose nor hinder")
+    shown = db.read(find_edit, staff, letter_id=scenario.letter_id).digest
+    assert "Added text: “nor hinder”" in site.post(staff, offer, 422, shown=shown, reason="More.").text
 
-    site.post(staff, f"{vote}/correct", **fields, reason="A comma.")
+    edit("repeatedly generated", "repeatedly created")
+    site.post(staff, offer, reason="A comma.")
     assert "a colleague must confirm it" in site.get(staff, f"{vote}/correction")
     page = site.get(colleague, f"{vote}/correction")
     keys = re.findall(r'name="accepted" value="(\w+)"', page)
@@ -50,7 +56,3 @@ def test_correction_is_proposed_confirmed_and_objected_to_through_pages(site):  
     site.post(consenting, f"{vote}/object", reason="Not ours.")
     assert "answer again below" in site.get(consenting, f"{vote}/sign")
     assert re.search(r"Outdated signatures</dt>\s*<dd>2", site.get(staff, vote))
-
-
-def _reword(_code, text):
-    return text.replace("repeatedly generated", "repeatedly created")

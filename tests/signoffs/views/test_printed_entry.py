@@ -23,7 +23,7 @@ from portal.signoffs.answers.entry import build_entry, describe_signer
 from portal.signoffs.rounds import freezing
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.link_signer import get_answer, read_defaults, request_signer
-from tests.support.scenarios.voting_site import open_vote_by_form
+from tests.support.scenarios.voting_site import open_vote
 
 site = voting_site.site  # the fixture
 SIGNERS = {"presentation": {"signatories": "signers"}}
@@ -46,7 +46,7 @@ def open_round_with_style(site, style):
         options=options,
         order_rule="gojuon",
     )
-    return open_vote_by_form(site)
+    return open_vote(site)
 
 
 def load_member(site, n=0):

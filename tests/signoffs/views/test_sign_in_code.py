@@ -15,7 +15,7 @@ from tests.signoffs.scenario import create_test_campaign
 from tests.signoffs.views.browsing import Page, open_link
 from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import EMAIL, get_answer, read_secrets, request_signer
-from tests.support.scenarios.voting_site import open_vote_by_form
+from tests.support.scenarios.voting_site import open_vote
 from tests.support.sessions import ensure_authenticator, restore_step_up
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
@@ -88,7 +88,7 @@ def test_session_reaches_a_later_case_only_as_its_signer(site, signing_page):
         create_test_campaign, scenario.staff, member_ids=scenario.member_ids
     )
     scenario.publish()
-    later_id = open_vote_by_form(site)
+    later_id = open_vote(site)
     path, other = f"/rounds/{later_id}/sign", request_signature(site, later_id, 1, "other@company.example")
     assert signing_page.open(path).path == "/sign-in"
     request_signature(site, later_id, 0)

@@ -16,7 +16,7 @@ from tests.signoffs.views.browsing import Page, open_link, sign
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.link_signer import EMAIL, get_answer, request_signer
 from tests.support.scenarios.office import LETTER, Office
-from tests.support.scenarios.voting_site import SIGN, open_vote_by_form
+from tests.support.scenarios.voting_site import SIGN, open_vote
 
 pytestmark = pytest.mark.variation
 
@@ -29,7 +29,7 @@ def round_id(site):
     scenario = site.scenario
     options = campaigns.LetterOptions(signatories=campaigns.SignatoryStyle.signers)
     db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options)
-    return open_vote_by_form(site, visibility="counts")
+    return open_vote(site, visibility="counts")
 
 
 def open_signed_in(site, round_id):
@@ -43,7 +43,7 @@ def open_follow_up(site):
     text = db.fetch(drafting.load_revision, letter.latest.id).document
     scenario.letter_id = db.run(create_follow_up_letter, scenario.staff, letter_id=letter.id, text=text).id
     scenario.publish()
-    return open_vote_by_form(site)
+    return open_vote(site)
 
 
 def test_account_holders_title_is_checked_printed_and_offered_again(site, round_id):

@@ -9,8 +9,9 @@ from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.signoffs import service as signoffs
+from tests.signoffs.rounds.review_form import read_review_form
 from tests.signoffs.scenario import BOTH_LEVELS, DUE, EXAMPLE, LATER, STRICT
-from tests.support.scenarios.voting_site import SIGN, open_vote, open_vote_by_form, site
+from tests.support.scenarios.voting_site import SIGN, open_vote, site
 from tests.support.sessions import ensure_authenticator, restore_step_up
 
 __all__ = ["site"]  # fixtures
@@ -23,10 +24,10 @@ def test_letter_goes_from_brief_to_countersignature_through_pages(site):
     response = site.post(staff, f"/campaigns/{scenario.campaign_id}/letters/new", text=EXAMPLE)
     draft_id = re.search(r"/drafts/(\w+)/edit", response.location).group(1)
     assert "一般社団法人架空コンテンツ協会" in site.get(staff, f"/drafts/{draft_id}/edit")
-    site.post(staff, f"/drafts/{draft_id}/publish", note="First.", kind="material")
+    scenario.letter_id, review = draft_id, f"/drafts/{draft_id}/review"
+    fields = read_review_form(site.get(staff, review))
+    round_id = site.post(staff, review, **fields, send="1").location.rpartition("/")[2]
     assert "Staff only" not in site.get(staff, f"/campaigns/{scenario.campaign_id}/letters")
-    scenario.letter_id = draft_id
-    round_id = open_vote_by_form(site)
     assert "Still needed:" in site.get(staff, f"/rounds/{round_id}")
     page = site.get(site.member(0), f"/rounds/{round_id}/sign")
     assert "株式会社第0社" in page
@@ -109,7 +110,6 @@ def test_invalid_draft_or_brief_shows_error_location(site):
     texts = {"text_en": "nonsense", "text_ja": copy["ja"].text}
     site.post(scenario.staff, f"{path}/edit", **texts, version_en="1", version_ja="1")
     assert "English, line 1" in site.get(scenario.staff, f"{path}/edit")
-    assert "English, line 1" in site.get(scenario.staff, f"{path}/publish")
     page = site.post(
         scenario.staff,
         f"/campaigns/{scenario.campaign_id}/letters/new",

@@ -5,7 +5,9 @@ from datetime import timedelta
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.permissions import Role
-from portal.drafting import corrections as drafts
+from portal.drafting import service as drafting
+from portal.drafting import working_copy
+from portal.drafting.text.plain_text import document_to_source
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import edits, objections
 from portal.signoffs.corrections import service as corrections
@@ -30,12 +32,15 @@ def add_second_staff_user(scenario, at=AT, name="Second"):
     return db.run(make, scenario.staff)
 
 
+def load_texts(session, revision_id):
+    """Return a revision in the editing format, by language."""
+    document = drafting.load_revision(session, revision_id).document
+    return {code: document_to_source(document, code) for code in document.languages}
+
+
 def texts(scenario, change):
     """Return the round's text in each language, with *change* applied."""
-    sources = db.read(
-        lambda session, _act: drafts.load_revision_sources(session, scenario.round.revision_id),
-        scenario.staff,
-    )
+    sources = db.fetch(load_texts, scenario.round.revision_id)
     return {code: change(code, text) for code, text in sources.items()}
 
 
@@ -44,15 +49,22 @@ def add_comma(_code, text):
     return text.replace("Yet in response", "Yet, in response", 1)
 
 
-def propose(scenario, change=add_comma, act=None, reason="A comma was missing."):
-    return db.run(
-        corrections.propose_correction,
-        act or scenario.staff,
-        round_id=scenario.round.id,
-        shown=scenario.round.revision_digest,
-        texts=texts(scenario, change),
-        reason=reason,
+def propose_texts(session, act, *, round_id, texts, reason):
+    """Save *texts* as the draft and propose it as a correction, in one transaction."""
+    letter_id = signoffs.get_round(session, act, round_id=round_id).letter_id
+    copy = working_copy.get_working_copy(session, act, letter_id=letter_id)
+    versions = {code: draft.version for code, draft in copy.items()}
+    working_copy.save_texts(session, act, letter_id=letter_id, texts=texts, versions=versions)
+    shown = working_copy.parse_working_copy(session, act, letter_id=letter_id).digest
+    corrections.submit_working_copy(
+        session, act, round_id=round_id, shown=shown, reason=reason, confirmation=None
     )
+    return corrections.get_pending_correction(session, act, round_id=round_id)
+
+
+def propose(scenario, change=add_comma, act=None, reason="A comma was missing."):
+    act, round_id = act or scenario.staff, scenario.round.id
+    return db.run(propose_texts, act, round_id=round_id, texts=texts(scenario, change), reason=reason)
 
 
 def change_recipient(act, campaign_id, **details):

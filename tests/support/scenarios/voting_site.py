@@ -5,10 +5,12 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from portal.signoffs.service import Visibility
+from portal import db
+from portal.sending.review import build_review, check_review
+from portal.signoffs.service import RoundTerms, Visibility
 from tests.application.html_checks import ValidatingClient
 from tests.identity.pages import small_app
-from tests.signoffs.scenario import start_of_minute
+from tests.signoffs.scenario import DEADLINE, start_of_minute
 from tests.support.sessions import client_for
 
 
@@ -56,10 +58,11 @@ def site(tmp_path, database, make_scenario):
 SIGN = {"decision": "approve", "text": "y", "mandate": "y", "naming": "public", "listing": "public"}
 
 
-def read_preview_digests(page):
-    """Return the digests that the "Open a vote" page displayed."""
-    names = ("revision", "roll", "rule", "frame", "consents", "terms")
-    return {name: re.search(rf'name="{name}" type="hidden" value="([^"]*)"', page).group(1) for name in names}
+def check_before_sending(scenario, rule="2/3", **terms):
+    """Return the warnings and obstacles that Review lists for the scenario's letter."""
+    act, round_terms = scenario.staff, RoundTerms(DEADLINE, **terms)
+    review = db.read(build_review, act, letter_id=scenario.letter_id, signers=[])
+    return db.read(check_review, act, review=review, rule=rule, terms=round_terms)
 
 
 def open_vote(site, visibility="nothing", **options):
@@ -67,21 +70,3 @@ def open_vote(site, visibility="nothing", **options):
     deadline = datetime.now(UTC) + timedelta(days=20)
     terms = {"deadline": deadline, "visibility": Visibility(visibility), "include_invited": True}
     return site.scenario.open(**terms, **options).id
-
-
-def open_vote_by_form(site, **data):
-    """Open a round with the "Open a vote" form, which names no new signers."""
-    deadline = (datetime.now(UTC) + timedelta(days=20)).strftime("%Y-%m-%dT%H:%M")
-    path = f"/drafts/{site.scenario.letter_id}/rounds/new"
-    fields = {
-        "abstentions": "against",
-        "reservations": "count",
-        "deadline": deadline,
-        "visibility": "nothing",
-        "officers_needed": "1",
-        **data,
-    }
-    page = site.post(site.scenario.staff, path, 200, **fields, check="1").get_data(as_text=True)
-    assert "2/3" in page
-    response = site.post(site.scenario.staff, path, **fields, **read_preview_digests(page), open="1")
-    return re.search(r"/rounds/(\w+)", response.location).group(1)
