@@ -33,6 +33,8 @@ from portal.signoffs.answers.company_names import digest_name
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.offline.queries import get_offline_answer
 from portal.signoffs.rounds.queries import get_roll_line
+from portal.signoffs.schedule.changes import get_letter_changes
+from portal.signoffs.schedule.entries import list_entries
 from portal.works import service as works
 from tests.application.access.world import PASSWORD, World
 from tests.support.scenarios.images import make_image
@@ -167,7 +169,23 @@ def _pending_correction(world: World) -> Body:
 
 def _countersign(world: World) -> Body:
     round_ = _round(world, "carried_round_id")
-    return {"revision": round_.revision_digest, "frame": round_.frame_digest}
+    return {"revision": round_.revision_digest, "frame": round_.frame_digest, **_confirm_contents(round_.id)}
+
+
+def _reserve(world: World) -> Body:
+    letter_id = world.things["own"]["countersigned_letter_id"]
+    return _confirm_contents(db.fetch(signoffs.find_carried_round, letter_id).id)
+
+
+def _confirm_contents(round_id: str) -> Body:
+    """Return the fields with which Status shows what a letter contains."""
+    now = datetime.now(UTC)
+    entries = db.fetch(list_entries, db.fetch(signoffs.get_round_unchecked, round_id), now)
+    return {
+        "entries": " ".join(entry.token for entry in entries),
+        "changes": db.fetch(get_letter_changes, round_id, now).digest,
+        "accept_empty_annex": "1",
+    }
 
 
 _TERMS = {"abstentions": "against", "reservations": "count", "visibility": "nothing", "officers_needed": "1"}
@@ -342,7 +360,7 @@ BODIES: Mapping[str, BodySource] = {
     "correspondence.inquire": lambda world: {"text": "Our hero.", "member": world.things["own"]["member_id"]},
     "correspondence.request_mandates": {},
     "correspondence.send": {"to": "legal@recipient.example", "subject": "Our letter", "note": "Attached."},
-    "correspondence.prepare": {"channel": "courier", "to_text": "1 Model Way"},
+    "correspondence.prepare": lambda _world: {"channel": "courier", "to_text": "1 Model Way", "at": _now()},
     "correspondence.respond": _respond,
     "desk.ask_erasure": {},
     "desk.erase": _erase,
@@ -399,7 +417,7 @@ BODIES: Mapping[str, BodySource] = {
     "identity.sign_out": {},
     "demo.sign_in": {"user": "sakura@alliance.example"},
     "letters.draft": {}, "letters.head": {"no_logo": "y"}, "letters.make_bundle": {},
-    "letters.publish": {}, "letters.reserve": {}, "letters.signature": {"method": "type", "name": "A. Officer"},
+    "letters.publish": {}, "letters.reserve": _reserve, "letters.signature": {"method": "type", "name": "A. Officer"},
     "letters.verify": lambda _world: {"file": _file("none at all", "letter.pdf")},
     "letters.cancel": {"reason": "It cannot be sealed."},
     "letters.withdraw": {"reason": "It was wrong."},
@@ -456,7 +474,6 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.confirm_correction": _pending_correction,
     "signoffs.discard_edits": lambda world: {"shown": _round(world).revision_digest},
     "signoffs.edited": lambda world: {"shown": _round(world).revision_digest, "reason": "A comma."},
-    "signoffs.countersign": _countersign,
     "letters.countersign_and_issue": _countersign,
     "signoffs.request_signer": {"name": "New Signer", "email": "new.signer@example.example"},
     "signoffs.resend": {},

@@ -195,7 +195,9 @@ class LetterMachine(CheckedCampaign):
                 self.countersign(self.attempt) or self.start_over()
             case "countersigned":
                 arguments = {"letter_id": self.letter_id, "house": self.installation}
-                self.attempt(issuance.reserve_issue, self.staff, **arguments) or self.start_over()
+                self.attempt(
+                    issuance.reserve_issue, self.staff, accept_empty_annex=True, **arguments
+                ) or self.start_over()
             case "reserved":
                 self.sealed[self.seal_and_check()] = self.vote
             case "sealed" if self.plans_changes and not self.is_supplement:
@@ -714,7 +716,6 @@ class LetterMachine(CheckedCampaign):
                 uploads=[members.EvidenceUpload("note.txt", b"They rang.")],
                 files=self.installation.files,
                 key=new_id(),
-                only_stated=True,
             )
 
         for answer in db.fetch(signoffs.list_signoff_history, issued.id, self.signatories[who].member_id)[

@@ -35,7 +35,9 @@ def issue(site, tmp_path):
     scenario.open("2/3", deadline=scenario.staff.at + timedelta(days=20))
     scenario.carry(0, 1)
     scenario.countersign()
-    return db.run(reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=house)
+    return db.run(
+        reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=house, accept_empty_annex=True
+    )
 
 
 @pytest.fixture

@@ -40,7 +40,12 @@ class Portal(Site):
     def reserve(self, act=None, **options):
         act = act or self.scenario.staff
         return db.run(
-            issuance.reserve_issue, act, letter_id=self.scenario.letter_id, house=self.installation, **options
+            issuance.reserve_issue,
+            act,
+            letter_id=self.scenario.letter_id,
+            house=self.installation,
+            accept_empty_annex=True,
+            **options,
         )
 
     def issue(self):

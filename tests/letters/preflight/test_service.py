@@ -150,7 +150,7 @@ def test_issuing_an_overdue_letter_from_a_page_needs_confirmation(portal, by_off
         page = path
     assert 'name="accept_overdue"' in portal.get(act, page)
     portal.post(act, path, 422 if by_officer else 409, page=page)
-    portal.post(act, path, page=page, accept_overdue="1")
+    portal.post(act, path, page=page, accept_overdue="1", accept_empty_annex="1")
     assert count_issues(portal) == 1
 
 

@@ -34,11 +34,23 @@ def test_expired_seal_certificate_blocks_reserving_and_sealing(scenario, tmp_pat
     scenario.carry(0, 1)
     scenario.countersign()
     with pytest.raises(Conflict, match="expired on"):
-        db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+        db.run(
+            issuance.reserve_issue,
+            scenario.staff,
+            letter_id=scenario.letter_id,
+            house=installation,
+            accept_empty_annex=True,
+        )
     with db.get_database().readers() as session:
         assert session.scalars(sa.select(LetterNumber)).all() == []
     unexpired = open_test_installation(tmp_path / "good")
-    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=unexpired)
+    issue = db.run(
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=unexpired,
+        accept_empty_annex=True,
+    )
     with pytest.raises(SealKeyError, match="expired on"):  # the job reports this and is retried
         issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
 
@@ -53,6 +65,7 @@ def test_letter_records_the_seal_key_renewed_after_reservation(scenario, tmp_pat
         scenario.staff,
         letter_id=scenario.letter_id,
         house=open_test_installation(tmp_path / "old"),
+        accept_empty_annex=True,
     )
     installation = make_installation(tmp_path, None)
     issuance.seal_issue(scenario.staff, issue_id=view.id, house=installation)

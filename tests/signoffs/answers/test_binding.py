@@ -297,8 +297,8 @@ def test_vote_pages_show_frozen_addressee_exhibits_and_signatory_order(site, tmp
             assert expected in page, (url, expected)
         assert "Prompt: a young witch" in page
         assert OTHER_ADDRESSEE not in page
-    site.post(site.scenario.officers[0], f"{path}/countersign", 422, page=path, frame="sha256:" + "0" * 64)
-    site.post(site.scenario.officers[0], f"{path}/countersign", page=path)
+    site.post(site.scenario.officers[0], f"{path}/issue", 422, page=path, frame="sha256:" + "0" * 64)
+    site.post(site.scenario.officers[0], f"{path}/issue", page=path, accept_empty_annex="1")
 
 
 def test_lift_reservation_page_rejects_stale_form_and_shows_new_reply(site):  # noqa: F811

@@ -368,5 +368,5 @@ def test_omitted_listing_means_withheld_at_strict_only_without_a_list(voting):
     voting.submissions = {added.member_id: added}
     with pytest.raises(ValidationError) as raised:
         record_answer(voting, consents=consents)
-    assert [error.field for error in raised.value.problems] == ["listing"]
+    assert [error.where for error in raised.value.problems] == ["listing"]
     assert record_answer(voting, 1, consents=consents).content["consents"]["listing"] == "withheld"

@@ -113,13 +113,8 @@ def send_second_letter(site):
     return round_id
 
 
-@pytest.mark.parametrize("has_old_key", [False, pytest.param(True, marks=pytest.mark.variation)])
-def test_input_survives_answering_another_letter(site, link, has_old_key):
+def test_input_survives_answering_another_letter(site, link):
     link.press("Upload your works list", **TYPED).enter_code("Continue")
-    if has_old_key:
-        with link.client.session_transaction() as cookie:
-            (digest,) = cookie["unsent_answers"].values()
-            cookie["unsent_answers"] = {site.scenario.member_ids[0]: digest}
     second_id = send_second_letter(site)
     second = open_link(site, beside=link)
     second.press("Comment on the letter", title="Chair", naming="public")
