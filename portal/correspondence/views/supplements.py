@@ -53,15 +53,6 @@ def supplements(issue_id: str) -> ResponseReturnValue:
     return flash_and_redirect(message, ".prepared", issue_id=issue_id, purpose="supplement")
 
 
-@route(bp, "/issues/<issue_id>/joining", Permission.letter_create, methods=("POST",))
-def joining(issue_id: str) -> ResponseReturnValue:
-    """Start a supplement for the companies that did not answer. Only released clients post here."""
-    letter_id = db.run(letter_supplements.start_supplement, current_actor(), issue_id=issue_id)
-    return flash_and_redirect(
-        msg("The supplement is ready to send for signature."), "sending.review", letter_id=letter_id
-    )
-
-
 @route(bp, "/issues/<issue_id>/name", Permission.name_withdraw, methods=("GET", "POST"))
 def withdraw_name(issue_id: str) -> ResponseReturnValue:
     """Let a member remove its name from the letter's public page."""

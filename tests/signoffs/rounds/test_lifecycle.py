@@ -17,7 +17,6 @@ from portal.core.errors import (
     ValidationError,
 )
 from portal.core.permissions import Permission, Role
-from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import Countersigning, RoundState
@@ -25,6 +24,7 @@ from portal.signoffs.quorum.evaluation import VoteChoice
 from portal.signoffs.receipts.document import verify_receipt
 from tests.conftest import make_actor
 from tests.signoffs.scenario import AT, BOTH_LEVELS, DEADLINE, DUE, LATER, make_submission
+from tests.support.read_confirmations import store_read_confirmation
 
 
 @BOTH_LEVELS
@@ -611,7 +611,7 @@ def test_receipt_verifies_records_evidence_and_omits_other_members(scenario):
     assert evidence["proof"]["at"]
     assert evidence["read_at"] is None
     signatory = scenario.signatories[scenario.member_ids[2]]
-    db.run(read_confirmations.confirm_read, signatory, revision_id=scenario.round.revision_id)
+    store_read_confirmation(signatory, scenario.round.revision_id)
     assert scenario.sign(2).document["act"]["evidence"]["read_at"] == "2026-11-21T09:00:00.000000Z"
 
 
