@@ -300,9 +300,7 @@ def _get_late_rounds(session: Session, status: CampaignStatus) -> dict[str, sign
 
 
 def _to_board(status: CampaignStatus, lines: Sequence[BoardRow]) -> CampaignBoard:
-    return CampaignBoard(
-        **vars(status), lines=tuple(lines), sums=progress.BoardTotals.from_lines(lines), approvals=()
-    )
+    return CampaignBoard(**vars(status), lines=tuple(lines))
 
 
 def _list_planned(session: Session, status: CampaignStatus) -> Sequence[planning.Signer]:

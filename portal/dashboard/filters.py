@@ -95,7 +95,8 @@ def build_board_spec(board: CampaignBoard, language: str) -> TableSpec:
     """Return what the CSV export accepts: `build_table_spec` in name order, plus progress and category."""
     spec = build_table_spec(board)
     states = tuple((state.value, label.render(language)) for state, (label, _tone) in PROGRESS_LABELS.items())
-    categories = tuple((value, get_category_label(value)) for value in board.sums.categories)
+    values = sorted({line.category for line in board.lines} - {""})
+    categories = tuple((value, get_category_label(value)) for value in values)
     extra = (
         TableFilter("state", msg("Progress"), states),
         TableFilter("category", msg("Category"), categories),

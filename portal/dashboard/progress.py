@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
@@ -146,36 +145,10 @@ class CampaignStatus:
 
 
 @dataclass(frozen=True)
-class BoardTotals:
-    """The totals of the board's rows. ``on_roll`` and ``missing`` are by category."""
-
-    progress: Counter[MemberProgress]
-    categories: tuple[str, ...]
-    on_roll: Counter[str]
-    missing: Counter[str]
-    lists: int
-    works: int
-
-    @classmethod
-    def from_lines(cls, lines: Sequence[BoardRow]) -> BoardTotals:
-        """Compute the totals of *lines*."""
-        return cls(
-            progress=Counter(line.progress for line in lines),
-            categories=tuple(sorted({line.category for line in lines} - {""})),
-            on_roll=Counter(line.category for line in lines if line.on_roll),
-            missing=Counter(line.category for line in lines if line.is_missing),
-            lists=sum(line.submitted for line in lines),
-            works=sum(line.works for line in lines),
-        )
-
-
-@dataclass(frozen=True)
 class CampaignBoard(CampaignStatus):
     """A campaign's status with one row per member, in the name order of the user's language."""
 
     lines: tuple[BoardRow, ...]
-    sums: BoardTotals
-    approvals: tuple[tuple[datetime, int], ...]
 
 
 _PROGRESS_BY_CHOICE: Mapping[VoteChoice, MemberProgress] = {
@@ -190,25 +163,6 @@ _PROGRESS_BY_STATE: Mapping[str, MemberProgress] = {
     "declined": MemberProgress.declined_part,
     "left": MemberProgress.left,
 }
-
-
-def get_current_letter(session: Session, act: Actor, campaign_id: str) -> drafting.LetterView | None:
-    """Return the campaign's current letter: the one with a vote in progress, else the newest.
-
-    Abandoned letters are ignored. Preferring the vote keeps it visible when the next letter is started.
-    """
-    candidates = [
-        letter
-        for letter in drafting.list_letters(session, act, campaign_id=campaign_id)
-        if act.is_staff or not letter.supplements or _concerns_member(session, act, letter.id)
-    ]
-    return _choose_letter(session, candidates)
-
-
-def _concerns_member(session: Session, act: Actor, supplement_id: str) -> bool:
-    """Return True if the acting member has answered the supplement, or is being asked to."""
-    ballot = signoffs.find_letter_ballot(session, act, letter_id=supplement_id)
-    return ballot is not None and (ballot.stands is not None or ballot.round.accepts_answers(act.at))
 
 
 def _choose_letter(session: Session, candidates: Sequence[drafting.LetterView]) -> drafting.LetterView | None:

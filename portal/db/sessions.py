@@ -39,10 +39,6 @@ class ReadOnlySession(Session):
         options = {} if is_sqlite(self) else {"isolation_level": "REPEATABLE READ"}
         return self.connection(execution_options=options)
 
-    def recall(self) -> None:
-        """Call `begin_snapshot`. Kept for compatibility: results are never reused across transactions."""
-        self.begin_snapshot()
-
     def end(self) -> None:
         """Release the connection. Commit on PostgreSQL: psycopg discards prepared plans on ROLLBACK."""
         if self.in_transaction():

@@ -87,12 +87,6 @@ def printed_name(names: Mapping[str, str], language: str) -> str:
     return names.get(language) or names.get("en") or next((name for name in names.values() if name), "")
 
 
-def printed_names(names: Mapping[str, str], first: str) -> tuple[str, ...]:
-    """Return all distinct names, starting with the language *first*, for lists printed in two scripts."""
-    ordered_names = [printed_name(names, first), *(names[key] for key in sorted(names) if names[key])]
-    return tuple(dict.fromkeys(name for name in ordered_names if name))
-
-
 def get_letter_names(signatory: Mapping[str, Any], language: str) -> list[tuple[str, str]]:
     """Return the (name, language) pairs that a letter's text in *language* prints for a record's signatory.
 

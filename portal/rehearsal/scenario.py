@@ -324,18 +324,11 @@ def get_displayed_digests(ballot: signoffs.MemberBallot, act: Actor) -> signoffs
     )
 
 
-def issue_letter(staff: Actor, letter_id: str, house: Installation, worker: Worker) -> IssueView:
-    """Reserve and seal the letter, then run the worker to sign a checkpoint and deliver the messages.
+def seal_letter(staff: Actor, letter_id: str, house: Installation, keep: Collection[str] = ()) -> IssueView:
+    """Reserve and seal the letter, leaving the worker's jobs undone.
 
     Raises `ValueError`, naming the text at fault, if the letter cannot be printed.
     """
-    view = seal_letter(staff, letter_id, house)
-    worker.drain(staff.at + SEALING_DELAY)
-    return db.read(letters.get_issue, staff, view.id)
-
-
-def seal_letter(staff: Actor, letter_id: str, house: Installation, keep: Collection[str] = ()) -> IssueView:
-    """Reserve and seal the letter like `issue_letter`, leaving the worker's jobs undone."""
     # A rehearsal may list no works, and nobody is there to confirm that.
     view = db.run(
         issuance.reserve_issue, staff, letter_id=letter_id, house=house, keep=keep, accept_empty_annex=True

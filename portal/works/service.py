@@ -7,7 +7,6 @@ from portal.works.claims.emails import ask_claimants, find_askable_claims, notif
 from portal.works.claims.restrictions import (
     Restrictions,
     ScheduleBasis,
-    count_unsigned_works,
     find_restrictions,
     list_removed_numbers,
     merge_restrictions,
@@ -19,7 +18,6 @@ from portal.works.claims.service import (
     capture_schedule_basis,
     count_open_claims,
     find_unowned_works,
-    list_own_claims,
     list_unsettled_claims,
     list_visible_claims,
     list_work_claims,
@@ -97,7 +95,6 @@ from portal.works.submissions.service import (
     load_submission_rows,
     load_submitted_titles,
     preview_submission_digests,
-    select_unreviewed_count,
     submit_list,
 )
 from portal.works.submissions.title_index import load_candidate_titles
@@ -138,7 +135,6 @@ __all__ = [
     "clean_up_staged_rows",
     "confirm_upload",
     "count_open_claims",
-    "count_unsigned_works",
     "count_works_by_consent",
     "delete_row",
     "discard_upload",
@@ -167,7 +163,6 @@ __all__ = [
     "get_works_list",
     "handle_index_submission",
     "list_invalid_rows",
-    "list_own_claims",
     "list_own_remarks",
     "list_removed_numbers",
     "list_submission_history",
@@ -190,7 +185,6 @@ __all__ = [
     "save_upload",
     "save_work_remark",
     "select_latest_submission",
-    "select_unreviewed_count",
     "serialize_restrictions",
     "settle_claims",
     "submit_list",

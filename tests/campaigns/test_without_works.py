@@ -18,7 +18,7 @@ from portal.identity import service as identity
 from portal.letters import service as letters
 from portal.letters.pdf.labels import label
 from portal.letters.verification import service as verification
-from portal.rehearsal.scenario import issue_letter
+from portal.rehearsal.scenario import SEALING_DELAY, seal_letter
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections.service import _collect_protected_names
 from portal.signoffs.receipts.document import verify_receipt
@@ -104,7 +104,8 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
         scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
         read(staff, vote, f"{vote}/draft/public")
         scenario.countersign()
-        issue = issue_letter(scenario.staff, scenario.letter_id, installation, worker)
+        issue = seal_letter(scenario.staff, scenario.letter_id, installation)
+        worker.drain(scenario.staff.at + SEALING_DELAY)
         db.run(letters.publish_issue, scenario.staff, issue_id=issue.id)
         read(staff, f"/issues/{issue.id}", f"{home}/next", crawls=True)
         read(signer, f"/issues/{issue.id}", f"{vote}/sign", crawls=True)

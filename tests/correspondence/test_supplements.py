@@ -7,7 +7,7 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.errors import Conflict, ValidationError
 from portal.dashboard import member_merge
-from portal.dashboard.progress import get_current_letter
+from portal.dashboard.progress import get_campaign_status
 from portal.drafting import corrections, working_copy
 from portal.drafting.models import Letter
 from portal.drafting.service import load_letter
@@ -96,8 +96,8 @@ def test_supplement_text_is_fixed_and_its_roll_excludes_earlier_signers(app_and_
             document=text,
             note="A comma.",
         )
-    letter_ids = [db.read(get_current_letter, issued.member(n), scenario.campaign_id).id for n in (0, 3)]
-    assert letter_ids == [issued.letter.letter_id] * 2  # Nobody has been asked to sign the supplement yet.
+    status = db.read(get_campaign_status, scenario.staff, scenario.campaign_id)
+    assert status.letter.id == issued.letter.letter_id
     with db.transaction() as session:
         insert(session, "member_merged", member_id=scenario.member_ids[0], into_id=scenario.member_ids[5])
     scenario.staff = scenario.at(scenario.staff, AT.replace(year=2040))  # the demands were due long ago

@@ -9,7 +9,6 @@ from flask import render_template_string
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.i18n.messages import msg
-from portal.dashboard.progress import get_current_letter
 from portal.drafting.wizard import service as wizard
 from portal.drafting.wizard.steps import WizardStep
 from tests.application.small_app import client_with_new_seat
@@ -82,19 +81,6 @@ def test_letter_link_redirects_a_member_to_the_signing_page(site, round_id):
     path = f"/campaigns/{site.scenario.campaign_id}/letter"
     response = site.client(site.member(0)).get(path, follow_redirects=True)
     assert response.request.path == f"/rounds/{round_id}/sign"
-
-
-def test_current_letter_ignores_a_supplement_unless_the_company_can_sign_it(app_and_letter):
-    _, letter = app_and_letter
-    scenario, supplement_id = letter.scenario, letter.start_supplement()
-
-    def find_current_id(member, at=None):
-        act = scenario.at(letter.member(member), at or scenario.staff.at)
-        return db.read(get_current_letter, act, scenario.campaign_id).id
-
-    view = scenario.open("1", only=[scenario.member_ids[4]])
-    assert (find_current_id(4), find_current_id(5)) == (supplement_id, letter.letter.letter_id)
-    assert find_current_id(4, view.deadline + timedelta(days=1)) == letter.letter.letter_id
 
 
 @pytest.mark.integration

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from portal.core.kana import fold_kana, to_katakana
 from portal.core.normalization import fold_latin
-from portal.members.names import OrderRule, describe_order_rule, printed_name, printed_names, sort_members
+from portal.members.names import OrderRule, describe_order_rule, printed_name, sort_members
 
 
 @dataclass(frozen=True)
@@ -165,14 +165,12 @@ def test_katakana_and_latin_folding_are_idempotent(text):
     assert fold_latin(fold_latin(text)) == fold_latin(text)
 
 
-def test_printed_name_falls_back_to_another_language_and_omits_duplicates():
+def test_printed_name_falls_back_to_another_language():
     names = {"ja": "髙橋映像株式会社", "en": "Takahashi Eizo Inc."}
     assert printed_name(names, "ja") == "髙橋映像株式会社"
     assert printed_name(names, "fr") == "Takahashi Eizo Inc."
     assert printed_name({"ko": "가상"}, "ja") == "가상"
     assert printed_name({}, "ja") == ""
-    assert printed_names(names, "ja") == ("髙橋映像株式会社", "Takahashi Eizo Inc.")
-    assert printed_names({"en": "Same", "ja": "Same"}, "ja") == ("Same",)
 
 
 @pytest.mark.parametrize("rule", list(OrderRule))

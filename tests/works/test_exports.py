@@ -16,7 +16,7 @@ from portal.core.digest import digest_of
 from portal.core.errors import Conflict, NotFound
 from portal.works import exports
 from portal.works.fields.validation import WorkColumns
-from portal.works.fields.work import CoOwner, OtherTitle, WorkKind, WorkRow, work_from_json
+from portal.works.fields.work import CoOwner, OtherTitle, WorkKind, WorkRow
 from portal.works.formats import tdmrep
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
@@ -146,7 +146,7 @@ def test_json_export_reproduces_submission_digest(database):
         file = json.loads(exports.write_works_export(export, "json", "en"))
         assert (file["format"], file["count"], file["digest"]) == ("rensho/works/1", 3, submission.digest)
         assert digest_of({"format": file["format"], "rows": file["rows"]}) == submission.digest
-        assert [work_from_json(row).title for row in file["rows"]] == [MIST.title, ROCKET.title, FOLDER.title]
+        assert [row["title"] for row in file["rows"]] == [MIST.title, ROCKET.title, FOLDER.title]
 
 
 def test_csv_and_xlsx_exports_escape_formulas_in_every_field():

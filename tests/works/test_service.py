@@ -393,7 +393,7 @@ def operations(scenario, owner):
         "all": lambda act: db.read(works.get_draft_works, act, **scope),
         "preview": lambda act: db.read(works.get_upload_preview, act, **scope),
         "history": lambda act: db.read(works.list_submission_history, act, **scope),
-        "claims": lambda act: db.read(works.list_own_claims, act, **scope),
+        "claims": lambda act: db.read(works.list_visible_claims, act, **scope),
         "upload": lambda act: db.run(
             works.save_upload, act, **scope, file_name="x", data=CSV, result=read_works_file(CSV)
         ),

@@ -23,7 +23,7 @@ from portal.lib.tables.row_selection import RowSelection
 from portal.lib.tables.saved_choices import find_saved_columns
 from portal.lib.tables.schema import TableSchema
 
-__all__ = ["MappedTable", "ReadError", "map_table", "open_source", "read_table"]
+__all__ = ["MappedTable", "ReadError", "map_table", "open_source"]
 
 PREVIEW_ROWS: Final = 12
 """Number of raw rows from the top of a file that the preview shows."""
@@ -88,15 +88,6 @@ class MappedTable:
         )
 
 
-def read_table(source: bytes | str, schema: TableSchema, choices: ImportChoices | None = None) -> MappedTable:
-    """Read a file (bytes) or pasted text (str) as a table of the type *schema*.
-
-    Raises `ReadError` if it is unreadable or exceeds the schema's limits. A table without data rows or
-    without a required column is returned: see ``lines`` and ``missing``.
-    """
-    return map_table(open_source(source, schema, choices), schema, choices)
-
-
 def open_source(source: bytes | str, schema: TableSchema, choices: ImportChoices | None = None) -> Table:
     """Open a file or pasted text at the sheet that best fits *schema*. Raises `ReadError`."""
     choices = choices or ImportChoices()
@@ -126,7 +117,10 @@ def open_source(source: bytes | str, schema: TableSchema, choices: ImportChoices
 
 
 def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None = None) -> MappedTable:
-    """Find the header, columns and data rows of a table that is already open. See `read_table`."""
+    """Find the header, columns and data rows of a table that is already open.
+
+    A table without data rows or without a required column is returned: see ``lines`` and ``missing``.
+    """
     choices = choices or ImportChoices()
     grid, matcher = table.grid, (schema.matcher or HeadingMatcher)(schema, choices.saved_columns)
     header, header_notices = _resolve_header(matcher, grid, choices.header_row)

@@ -21,7 +21,7 @@ from portal.works.matching.diff import match_list_versions
 from portal.works.models import ListState, Submission, WorksList
 from portal.works.repository import load_draft_works
 from portal.works.submissions.latest import map_submission_histories
-from portal.works.submissions.service import load_rows_by_submission, load_submission_rows
+from portal.works.submissions.service import load_submission_rows
 
 Restrictions = Mapping[str, Mapping[int, frozenset[str]]]
 """By submission ID and work number: `REMOVED`, a narrower `WorkListing`, or the fields to leave blank."""
@@ -121,21 +121,6 @@ def find_restrictions(session: Session, submission_ids: tuple[str, ...]) -> Rest
             for current in later or [signed]
         ]
     return merge_restrictions(*restrictions)
-
-
-def count_unsigned_works(session: Session, signed_ids: Mapping[str, str | None]) -> int:
-    """Count the works that were added or renamed after signing, which a letter leaves out.
-
-    *signed_ids* maps each current submission's ID to that of the one signed, if any. No access check.
-    """
-    changed = {current: signed for current, signed in signed_ids.items() if current != signed}
-    rows = load_rows_by_submission(session, [*changed, *filter(None, changed.values())])
-    count = 0
-    for current_id, signed_id in changed.items():
-        signed, current = rows[signed_id] if signed_id else WorkColumns.from_rows(()), rows[current_id]
-        for index, work in zip(match_list_versions(signed, current), current, strict=True):
-            count += index is None or REMOVED in _compare_works(signed[index], work)
-    return count
 
 
 def _compare_lists(

@@ -81,11 +81,6 @@ def list_work_claims(session: Session, act: Actor, *, campaign_id: str) -> tuple
     return (*derived.claims, *(claim for disclaimed in by_member for claim in disclaimed))
 
 
-def list_shared_claims(session: Session, campaign_id: str) -> tuple[WorkClaim, ...]:
-    """Return the works that several members list. For this package only; the caller checks access."""
-    return derive_current_claims(session, campaign_id).claims
-
-
 def settle_claims(
     session: Session,
     act: Actor,
@@ -176,22 +171,6 @@ def _is_involved(claim: WorkClaim, member_id: str) -> bool:
     ruling = claim.ruling
     is_ruled = ruling and ruling.owners and member_id in ruling.among - ruling.separate
     return bool(member_id in claim.asked_ids or claim.answers[member_id] or is_ruled)
-
-
-def list_own_claims(
-    session: Session, act: Actor, *, campaign_id: str, member_id: str
-) -> tuple[OwnClaim, ...]:
-    """Return the member's works that another member also lists, without revealing who.
-
-    Works that the member has disclaimed are included even if nobody else lists them any more. So are
-    the matches that only staff may see, for released programs. Pages must use `list_visible_claims`.
-    """
-    require_permission(act, Permission.claim_read, member_id=member_id)
-    campaigns.get_participant(session, campaign_id, member_id)
-    derived = derive_member_claims(session, campaign_id, member_id)
-    return tuple(
-        _to_own_claim(claim, member_id) for claim in _get_member_claims(session, derived, member_id).values()
-    )
 
 
 @db.cached_query

@@ -145,13 +145,6 @@ class ColumnMapping:
         )
 
     @property
-    def ignored_headers(self) -> tuple[str, ...]:
-        """The headers of the ignored columns."""
-        return tuple(
-            name for name, column in zip(self.names, self.columns, strict=True) if column is None and name
-        )
-
-    @property
     def names_title(self) -> bool:
         """Whether a title column was identified by its header rather than guessed."""
         return any(

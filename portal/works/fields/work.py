@@ -240,7 +240,7 @@ class WorkRow:
         return int(self.published[:4]) if self.published else None
 
     def as_json(self) -> dict[str, Any]:
-        """Serialize the row, except ``line``. `work_from_json` is the inverse.
+        """Serialize the row, except ``line``.
 
         Rarely used fields go under ``details``. That key and ``territories`` are omitted when empty, so that
         digests computed before these fields existed remain valid.
@@ -289,26 +289,6 @@ DETAIL_FIELDS: Final = (
     "until",
 )
 """The rarely used fields, which are stored together."""
-
-
-def work_from_json(value: Mapping[str, Any]) -> WorkRow:
-    """Deserialize the output of `WorkRow.as_json`."""
-    return WorkRow(
-        title=value["title"],
-        title_ja=value["title_ja"],
-        title_en=value["title_en"],
-        romanised=value["romanised"],
-        reading=value["reading"],
-        kind=WorkKind(value["kind"]),
-        published=value["published"],
-        identifiers=identifiers_from_json(value["identifiers"]),
-        co_owners=co_owners_from_json(value["co_owners"]),
-        url=value["url"],
-        code=value["code"],
-        consent=None if value["consent"] is None else WorkListing(value["consent"]),
-        territories=tuple(value.get("territories", ())),
-        **details_from_json(value.get("details", {})),
-    )
 
 
 def co_owner_to_json(one: CoOwner) -> Any:

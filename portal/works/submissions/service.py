@@ -310,22 +310,10 @@ def _select_renumbered(submission_id: str, list_id: str) -> sa.Select[str, int]:
 # --- Queries ---
 
 
-@db.cached_query
-def count_unreviewed(session: Session, campaign_id: str) -> int:
-    """Count the submitted lists that are not yet accepted or returned. The caller checks access."""
-    return session.scalar(select_unreviewed_count(campaign_id)) or 0
-
-
 def map_submitters(session: Session, campaign_id: str) -> dict[str, str]:
     """Return the member's ID for each submission in the campaign. The caller checks access."""
     query = sa.select(Submission.id, Submission.member_id).where(Submission.campaign_id == campaign_id)
     return {row.id: row.member_id for row in session.execute(query)}
-
-
-def select_unreviewed_count(campaign_id: str) -> sa.Select[int]:
-    """Build the query of `count_unreviewed`."""
-    waiting = WorksList.campaign_id == campaign_id, WorksList.state == ListState.submitted
-    return sa.select(sa.func.count()).where(*waiting)
 
 
 def list_submission_history(

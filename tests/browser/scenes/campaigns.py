@@ -28,6 +28,7 @@ from tests.application import demo_after_issue
 from tests.browser.scenes.director import Director, check_navigation, file_submitter, staff
 from tests.browser.walk import Walker
 from tests.drafting.letters import FINISHED
+from tests.support.matches import list_matches
 from tests.support.pdf_files import make_covered_pdf
 from tests.support.tiers import PATIENCE
 
@@ -144,7 +145,7 @@ def show_conflicting_claim(director: Director) -> None:
     db.run(works.replace_rows, act, **scope, rows=rows[:1])
     db.run(works.submit_list, act, **scope, consent="public")
     # A member always sees a work that it has disclaimed, whatever the other member chose.
-    keys = [db.read(works.list_own_claims, act, **scope)[0].key]
+    keys = [db.read(list_matches, act, **scope)[0].key]
     db.run(works.answer_claims, act, **scope, keys=keys, answer=NOT_OURS)
     claims = f"/campaigns/{campaign}/works/claims"
 

@@ -20,6 +20,7 @@ from portal.works import service as works
 from portal.works.claim_rules import ClaimAnswer
 from tests.application.small_app import small_app
 from tests.support.disclosure import Campaign
+from tests.support.matches import list_matches
 
 
 @pytest.fixture
@@ -145,7 +146,7 @@ def test_co_owner_cannot_tell_an_unnamed_partner_from_one_that_declined(campaign
     campaign.list_works(2, "Autumn Song")
     for n, member_id in enumerate(campaign.scenario.member_ids):
         scope = {"campaign_id": campaign.scenario.campaign_id, "member_id": member_id}
-        keys = [claim.key for claim in db.read(works.list_own_claims, campaign.manager(n), **scope)]
+        keys = [claim.key for claim in db.read(list_matches, campaign.manager(n), **scope)]
         db.run(works.mark_joint, campaign.manager(n), **scope, keys=keys)
     campaign.vote()
     campaign.scenario.sign(2, "decline", reason="No.")
@@ -161,7 +162,7 @@ def test_officer_is_asked_about_a_title_only_if_no_signatory_lists_it(campaign, 
         campaign.list_works(n, "Starfall Odyssey")
     for n, member_id in enumerate(campaign.scenario.member_ids[:2]):
         scope = {"campaign_id": campaign.scenario.campaign_id, "member_id": member_id}
-        keys = [claim.key for claim in db.read(works.list_own_claims, campaign.manager(n), **scope)]
+        keys = [claim.key for claim in db.read(list_matches, campaign.manager(n), **scope)]
         answer = ClaimAnswer(ours=True, is_different=not is_joint)
         db.run(works.answer_claims, campaign.manager(n), **scope, keys=keys, answer=answer)
     campaign.add_sentence("One example is “Starfall Odyssey”.")

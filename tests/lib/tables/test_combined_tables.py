@@ -8,7 +8,6 @@ from portal.core.i18n.messages import msg
 from portal.lib.spreadsheets.reader import open_table
 from portal.lib.spreadsheets.table import ReadError, ReadOptions
 from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.reader import read_table
 from portal.lib.tables.values.numbers import expand_exponent, parse_share
 from portal.members.registry.cells import parse_row
 from portal.members.registry.columns import MEMBERS_SCHEMA
@@ -16,6 +15,7 @@ from portal.sending.signers import SIGNERS_SCHEMA, read_signer_table
 from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.formats.error_report import write_error_report
 from portal.works.formats.spreadsheet import RowProblem
+from tests.support.mapped_tables import read_table
 from tests.works.workbooks import build_xlsx
 
 

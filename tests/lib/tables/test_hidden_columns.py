@@ -5,8 +5,8 @@ import io
 import pytest
 import xlsxwriter
 
-from portal.lib.tables.reader import read_table
 from portal.works.fields.schema import WORKS_SCHEMA
+from tests.support.mapped_tables import read_table
 from tests.works.workbooks import build_ods, ods_sheet
 
 ROWS = [["Title", "Alias", "Shelf"], ["Fog", "Project Nine", "top"]]

@@ -9,8 +9,9 @@ from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, SheetSum
 from portal.lib.tables import header
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.headings import HeadingMatcher
-from portal.lib.tables.reader import choose_sheet, map_table, read_table
+from portal.lib.tables.reader import choose_sheet, map_table
 from portal.lib.tables.schema import TableField, TableSchema
+from tests.support.mapped_tables import read_table
 
 SCHEMA = TableSchema(
     "test",

@@ -9,9 +9,9 @@ import xlsxwriter
 from hypothesis import Phase, event, given, settings
 from hypothesis import strategies as st
 
-from portal.lib.tables.reader import read_table
 from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.formats.spreadsheet import read_works_file
+from tests.support.mapped_tables import read_table
 from tests.support.tiers import SOAK
 
 pytestmark = pytest.mark.integration

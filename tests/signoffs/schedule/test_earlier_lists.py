@@ -31,6 +31,7 @@ from tests.signoffs.requests.helpers import EMAIL, open_vote, send_request
 from tests.signoffs.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
 from tests.signoffs.views.browsing import Page, open_link, sign
 from tests.signoffs.views.participants import set_invited
+from tests.support.matches import list_matches
 from tests.support.scenarios.http_journey import run_worker
 from tests.support.scenarios.link_signer import read_secrets
 from tests.support.scenarios.voting_site import Site
@@ -328,7 +329,7 @@ def test_reused_work_keeps_its_own_restriction_under_every_default(site):
 
 def test_disclaimed_work_is_not_reused(site):
     submit_works(site, 1, ROWS[:1])
-    (claim,) = db.read(works.list_own_claims, site.member(0), **scope(site))
+    (claim,) = db.read(list_matches, site.member(0), **scope(site))
     db.run(works.answer_claims, site.member(0), **scope(site), keys=[claim.key], answer=NOT_OURS)
     assert [row.title for row in db.fetch(find_offer(site).load_works)] == ["Secret Sequel"]
 

@@ -17,6 +17,7 @@ from tests.application.html_checks import ValidatingClient
 from tests.identity.pages import small_app
 from tests.letters.world import open_test_installation
 from tests.signoffs.scenario import build_scenario, start_of_minute
+from tests.support.matches import list_matches
 from tests.support.scenarios.voting_site import Site
 
 TWO_WORKS = {"kind": "works_at_least", "at_least": 2}
@@ -78,7 +79,7 @@ def submit(scenario, member, *rows):
 
 
 def list_claim_keys(scenario, member):
-    return [claim.key for claim in run_as(scenario, member, works.list_own_claims)]
+    return [claim.key for claim in run_as(scenario, member, list_matches)]
 
 
 def share(scenario, row):

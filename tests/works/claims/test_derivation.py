@@ -20,6 +20,7 @@ from portal.works.models import ClaimDecision
 from tests.application.rows import insert
 from tests.bench.query_counter import count_queries
 from tests.conftest import make_actor
+from tests.support.matches import list_matches
 from tests.works.sample_lists import AT, MEMBER_ROLES, WorksScenario, make_works_scenario
 
 
@@ -42,7 +43,7 @@ def read(scenario, function, *args):
 
 
 def own_claims(scenario, act):
-    return db.read(works.list_own_claims, act, **scenario.scope(act))
+    return db.read(list_matches, act, **scenario.scope(act))
 
 
 def doi(number):
@@ -94,7 +95,9 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
 
     def settle(_act):
         keys = [
-            c.key for c in read(scenario, service.list_shared_claims) if c.claimant_ids and rng.random() < 0.4
+            c.key
+            for c in read(scenario, service.derive_current_claims).claims
+            if c.claimant_ids and rng.random() < 0.4
         ]
         db.run(
             works.settle_claims,
@@ -167,7 +170,7 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
         with monkeypatch.context() as patch:
             patch.setattr(service, "derive_member_claims", derive_from_whole_campaign)
             assert observed == observe()
-        unsettled = sum(not c.is_resolved for c in read(scenario, service.list_shared_claims))
+        unsettled = sum(not c.is_resolved for c in read(scenario, service.derive_current_claims).claims)
         assert read(scenario, works.count_open_claims) == unsettled  # The stored count predates this step.
         open_count.refresh_claim_counts(scenario.staff)
         with count_queries() as queries:
@@ -206,7 +209,7 @@ def test_works_linked_by_a_chain_of_keys_form_one_claim(scenario):
     scenario.submit_works(fourth, WorkRow("Haze", identifiers=doi(1)))
     (claim,) = read(scenario, derivation.derive_member_claims, scenario.one.member_id).claims
     assert len(claim.rows) == 4
-    assert (claim,) == read(scenario, service.list_shared_claims)
+    assert (claim,) == read(scenario, service.derive_current_claims).claims
 
 
 @contextmanager

@@ -20,6 +20,7 @@ from portal.works.formats.spreadsheet import read_works_file
 from portal.works.submissions.service import key_hash
 from tests.application.rows import insert
 from tests.application.small_app import client_with_new_seat, submit
+from tests.support.matches import list_matches
 from tests.support.scenarios.races import run_concurrently
 from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario, with_urls
 
@@ -87,10 +88,9 @@ def test_shared_work_is_merged_only_after_both_members_confirm(scenario):
         "Salt",
         ALSO_MIST.title,
     ]
-    (own_claim,) = db.read(works.list_own_claims, scenario.one, **scenario.scope(scenario.one))
-    assert own_claim.row == replace(MIST, consent=WorkListing.public)
-    assert "secret" not in repr(own_claim)
-    assert scenario.other.member_id not in repr(own_claim)
+    (own_claim,) = db.read(list_matches, scenario.one, **scenario.scope(scenario.one))
+    assert own_claim.rows[scenario.one.member_id] == replace(MIST, consent=WorkListing.public)
+    assert claims_by_title(scenario, scenario.one) == {}  # The other member has not made its entry public.
     db.run(works.mark_joint, scenario.one, **scenario.scope(scenario.one), keys=[own_claim.key])
     assert (
         open_claims(scenario),
@@ -209,7 +209,7 @@ def test_doubtful_claim_waits_for_staff_although_all_answer_jointly_owned(scenar
     for act, title in zip(acts, ("Low Tide", "Red Dust"), strict=True):
         scenario.submit_works(act, WorkRow(title, identifiers=barcode))
     for act in acts:
-        (claim,) = db.read(works.list_own_claims, act, **scenario.scope(act))
+        (claim,) = db.read(list_matches, act, **scenario.scope(act))
         db.run(works.mark_joint, act, **scenario.scope(act), keys=[claim.key])
     assert (open_claims(scenario), len(schedule(scenario, *acts))) == (1, 2)
     db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Retitled.")
@@ -220,7 +220,7 @@ def test_member_can_change_different_works_to_jointly_owned(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, MIST)
     scope = scenario.scope(scenario.one)
-    keys = [claim.key for claim in db.read(works.list_own_claims, scenario.one, **scope)]
+    keys = [claim.key for claim in db.read(list_matches, scenario.one, **scope)]
     db.run(works.answer_claims, scenario.one, **scope, keys=keys, answer=DIFFERENT_WORKS)
     assert db.run(works.mark_joint, scenario.one, **scope, keys=keys) == 1
 
@@ -285,7 +285,7 @@ def test_settling_requires_reason_and_new_claimant_reopens_claim(scenario):
 def test_claim_disappears_when_work_is_removed_from_one_list(scenario):
     scenario.submit_works(scenario.one, MIST)
     second = scenario.submit_works(scenario.other, ALSO_MIST, WorkRow("Salt"))
-    (own_claim,) = db.read(works.list_own_claims, scenario.one, **scenario.scope(scenario.one))
+    (own_claim,) = db.read(list_matches, scenario.one, **scenario.scope(scenario.one))
     db.run(
         works.return_submission,
         scenario.staff,
@@ -327,12 +327,17 @@ def test_claim_log_entries_contain_no_titles_or_reasons(scenario):
 
 
 def claims_by_title(scenario, act):
-    return {item.row.title: item for item in db.read(works.list_own_claims, act, **scenario.scope(act))}
+    return {item.row.title: item for item in db.read(works.list_visible_claims, act, **scenario.scope(act))}
+
+
+def matches_by_title(scenario, act):
+    claims = db.read(list_matches, act, **scenario.scope(act))
+    return {claim.rows[act.member_id].title: claim for claim in claims}
 
 
 def answer_claims(scenario, act, answer, *titles, days=0):
     """Answer the member's claims on *titles*, or on all of them if none is given."""
-    act, claims = replace(act, at=AT + timedelta(days=days)), claims_by_title(scenario, act)
+    act, claims = replace(act, at=AT + timedelta(days=days)), matches_by_title(scenario, act)
     keys = [claims[title].key for title in titles or claims]
     return db.run(works.answer_claims, act, **scenario.scope(act), keys=keys, answer=answer)
 
@@ -367,14 +372,14 @@ def test_mark_joint_uses_listed_shares_and_preserves_explicit_answers(scenario):
             works.mark_joint,
             act,
             **scenario.scope(act),
-            keys=[item.key for item in claims_by_title(scenario, act).values()],
+            keys=[item.key for item in matches_by_title(scenario, act).values()],
         )
     (claim,) = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
     assert claim.finding.state is ClaimState.excess
     assert claim.answers[scenario.one.member_id] == share_answer("2/3", WorkRight.adaptation)
     assert claim.answers[scenario.other.member_id] == ClaimAnswer(True, Fraction(1, 2), since="2012")
     answer_claims(scenario, scenario.one, share_answer("1/2"), days=1)
-    keys = [item.key for item in claims_by_title(scenario, scenario.one).values()]
+    keys = [item.key for item in matches_by_title(scenario, scenario.one).values()]
     assert (
         db.run(works.mark_joint, scenario.one, **scenario.scope(scenario.one), keys=keys) == 0
     )  # the member's explicit answer is not overwritten
@@ -448,7 +453,7 @@ def test_claim_answer_survives_change_of_match_key(scenario):
     isbn = parse_identifier("isbn", "9784088725093")
     scenario.submit_works(scenario.one, replace(MIST, identifiers=(isbn,)))
     first = scenario.submit_works(scenario.other, ALSO_MIST)
-    before = claims_by_title(scenario, scenario.one)[MIST.title].key
+    before = matches_by_title(scenario, scenario.one)[MIST.title].key
     answer_claims(scenario, scenario.one, NOT_OURS)
     db.run(
         works.return_submission,
@@ -458,9 +463,10 @@ def test_claim_answer_survives_change_of_match_key(scenario):
         reason="The number?",
     )
     scenario.submit_works(scenario.other, replace(ALSO_MIST, identifiers=(isbn,)))
-    (claim,) = claims_by_title(scenario, scenario.one).values()
+    (claim,) = matches_by_title(scenario, scenario.one).values()
     assert claim.key != before
-    assert claim.stands is MemberClaimStatus.given_up
+    (shown,) = claims_by_title(scenario, scenario.one).values()
+    assert shown.stands is MemberClaimStatus.given_up
 
 
 SEASONS = [WorkRow("霧", title_en=f"Mist Season {n}", kind=WorkKind.tv, published="2019") for n in (1, 2)]
@@ -470,8 +476,11 @@ SEASONS = [WorkRow("霧", title_en=f"Mist Season {n}", kind=WorkKind.tv, publish
 def test_seasons_of_one_title_are_separate_claims(scenario):
     for act in (scenario.one, scenario.other):
         scenario.submit_works(act, *SEASONS)
-    (first, second) = db.read(works.list_own_claims, scenario.one, **scenario.scope(scenario.one))
-    assert [first.row.title_en, second.row.title_en] == ["Mist Season 1", "Mist Season 2"]
+    (first, second) = db.read(list_matches, scenario.one, **scenario.scope(scenario.one))
+    assert [claim.rows[scenario.one.member_id].title_en for claim in (first, second)] == [
+        "Mist Season 1",
+        "Mist Season 2",
+    ]
     for act in (scenario.one, scenario.other):
         assert db.run(works.mark_joint, act, **scenario.scope(act), keys=[first.key]) == 1
     assert [row.titles["en"] for row in schedule(scenario, scenario.one, scenario.other)] == [
@@ -501,7 +510,7 @@ def test_disclaiming_a_work_does_not_affect_others_with_same_title(scenario):
         reason="Again.",
     )
     assert len(schedule(scenario, scenario.one)) == 2
-    (claim,) = db.read(works.list_own_claims, scenario.one, **scenario.scope(scenario.one))
+    (claim,) = db.read(works.list_visible_claims, scenario.one, **scenario.scope(scenario.one))
     assert (claim.row.title_en, claim.stands) == ("Salt road", MemberClaimStatus.given_up)
 
 
@@ -556,6 +565,7 @@ def test_share_change_limit_holds_under_concurrent_requests(scenario):
 # --- staff rulings ---------------------------------------------------------------------------------
 
 
+@pytest.mark.usefixtures("all_public")
 def test_staff_can_assign_and_revise_owners_of_a_claim(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, ALSO_MIST)
@@ -768,7 +778,7 @@ def test_members_that_were_not_asked_learn_of_a_match_only_when_staff_assign_own
     assert (open_claims(scenario), open_claims(scenario, scenario.one)) == (1, 0)
     assert not db.fetch(works.find_unowned_works, scenario.campaign_id, own.member_id, own.id)
     home = f"/campaigns/{scenario.campaign_id}/works"
-    key = claims_by_title(scenario, scenario.one)[MIST.title].key
+    key = matches_by_title(scenario, scenario.one)[MIST.title].key
     assert "another member" not in client.get(home).text
     assert client.get(f"{home}/claims/{key}").status_code == 404
     for action in ("mark", f"{key}/answer"):

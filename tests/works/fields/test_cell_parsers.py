@@ -56,7 +56,7 @@ def test_placeholder_cells_parse_as_empty(text):
 
 def test_column_of_placeholders_is_left_unmapped():
     mapping = read_works_file("Title,foo,bar\nSalt,-,なし\nRoad,-,なし\nMist,-,なし\n".encode()).mapping
-    assert mapping.ignored_headers == ("foo", "bar")
+    assert mapping.columns[1:] == (None, None)
 
 
 def test_none_is_not_a_placeholder_in_opt_out_and_rights_cells():

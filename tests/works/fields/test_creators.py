@@ -12,7 +12,7 @@ from portal.works.fields.identifiers import (
     parse_identifier,
     parse_prefixed_identifier,
 )
-from portal.works.fields.work import HolderRole, WorkListing, WorkRow, work_from_json
+from portal.works.fields.work import HolderRole, WorkListing, WorkRow
 from portal.works.formats.spreadsheet import WorksImportOptions, read_works_file, write_csv
 from portal.works.matching.keys import find_repeated_rows
 from portal.works.matching.merge import merge_work_rows
@@ -59,7 +59,7 @@ def test_creators_asin_and_registration_number_survive_export_and_import(languag
     numbers = tuple(map(parse_prefixed_identifier, ["ASIN B00EXAMPLE", "著作権登録番号 第12345号の1"]))
     row = WorkRow("Mist", creators=("=Ann", "A | B; C", "花、月", "Doe, J."), identifiers=numbers, line=2)
     assert list(read_works_file(write_csv([row], language)).rows) == [row]
-    assert work_from_json(row.as_json()) == replace(row, line=0)
+    assert row.as_json()["details"] == {"creators": list(row.creators)}
 
 
 def test_work_without_creators_serializes_without_them():

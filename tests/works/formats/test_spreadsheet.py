@@ -20,7 +20,6 @@ from portal.works.fields.work import (
     WorkKind,
     WorkListing,
     WorkRow,
-    work_from_json,
 )
 from portal.works.formats.spreadsheet import ReadError, read_works_file, template_csv, write_csv, write_xlsx
 from tests.works.workbooks import HEADER_ROW, build_raw_xlsx, build_xlsx, xlsx_cell
@@ -80,7 +79,7 @@ def test_header_is_found_below_title_and_note_rows():
     data = "作品リスト 2026年度,,\n担当: 法務部,,\n,,\nNo.,作品名（正式）,公開日\n1,霧の灯台守,2014/10/1\n"
     result = read_works_file(data.encode("cp932"))
     assert result.mapping.row == 2  # blank rows are not counted
-    assert result.mapping.ignored_headers == ("No.",)
+    assert result.mapping.columns == (None, WorkField.title_main, WorkField.published)
     assert without_line_numbers(result.rows) == [WorkRow("霧の灯台守", published="2014-10-01")]
     assert result.rows[0].line == 5
 
@@ -107,7 +106,7 @@ def test_filled_in_csv_template_imports_every_column(language):
         header
         + "c-1,霧,キリ,霧,Mist,Kiri,tv,2001,日本 FR,A | B,https://c.example/1,public,ISBN 9784088725093\r\n".encode()
     )
-    assert result.mapping.ignored_headers == ()
+    assert None not in result.mapping.columns
     assert without_line_numbers(result.rows) == [
         WorkRow(
             "霧", title_ja="霧", title_en="Mist", romanised="Kiri", reading="キリ", kind=WorkKind.tv, published="2001",
@@ -243,12 +242,11 @@ rows = st.builds(
 
 @pytest.mark.integration
 @given(st.lists(rows, min_size=1, max_size=5))
-def test_works_round_trip_through_csv_and_json(work_rows):
+def test_works_round_trip_through_csv(work_rows):
     for language in ("en", "ja"):
         result = read_works_file(write_csv(work_rows, language))
         assert not result.problems
         assert without_line_numbers(result.rows) == work_rows
-    assert [work_from_json(row.as_json()) for row in work_rows] == work_rows
 
 
 @pytest.mark.variation
