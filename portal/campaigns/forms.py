@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from typing import Any
 from urllib.parse import parse_qsl, urlencode
 
-from flask import request
 from flask_babel import lazy_gettext as _l
 from wtforms import BooleanField, HiddenField, SelectField, SelectMultipleField, StringField, TextAreaField
 from wtforms.validators import DataRequired, Length, Optional
@@ -32,14 +31,6 @@ SIGNATORY_STYLE_LABELS: dict[str, Any] = {
     SignatoryStyle.signers.value: _l("With signers’ names, job titles and signing dates"),
     SignatoryStyle.logos.value: _l("With company logos"),
 }
-
-
-def read_recipients(field: TextAreaField) -> dict[str, Any]:
-    """Parse the further recipients. A client that omits ``has_recipient_lines`` sends one on each line."""
-    text = field.data or ""
-    was_submitted = field.raw_data and field.raw_data[0].splitlines() == text.splitlines()
-    is_one_per_line = was_submitted and "has_recipient_lines" not in request.form
-    return parse_recipients("\n\n".join(text.splitlines()) if is_one_per_line else text)
 
 
 class LetterOptionsForm(Form):
@@ -141,8 +132,8 @@ class RecipientForm(Form):
             "office": self._by_language("office") or None,
             "person": self._by_language("person") or None,
             "address": {"en": lines},
-            **(read_recipients(self.recipients) if self.recipients.raw_data else {}),
-            **({"cc": (self.cc.data or "").splitlines()} if self.cc.raw_data else {}),
+            **parse_recipients(self.recipients.data or ""),
+            "cc": (self.cc.data or "").splitlines(),
         }
 
     def remember_stored(self, stored: Mapping[str, Any]) -> None:
@@ -216,16 +207,13 @@ class CampaignForm(LetterOptionsForm, RecipientForm):
     statement = BooleanField(_l("This is a statement with no recipient"))
     email = StringField(_l("Email address (optional)"), validators=[Optional(), Length(max=320)])
     collects_works = BooleanField(_l("Collect works lists"))
-    # Browsers omit an unticked checkbox. This marker distinguishes that from a form without the checkbox.
-    has_options = HiddenField(default="1")
     order_rule = SelectField(_l("Order of signatories"), choices=list(ORDER_LABELS.items()))
 
     def values(self) -> dict[str, Any]:
         """Return the keyword arguments for `create_campaign` and `update_campaign`."""
-        has_checkbox = self.has_options.raw_data or self.collects_works.raw_data
         addressee = {**self.read_addressee(), "email": (self.email.data or "").strip() or None}
         return {
-            **({"collects_works": bool(self.collects_works.data)} if has_checkbox else {}),
+            "collects_works": bool(self.collects_works.data),
             "title": self._by_language("title"),
             "summary": self._by_language("summary"),
             "addressee": remove_recipients(addressee) if self.statement.data else addressee,

@@ -76,8 +76,6 @@ def periods() -> ResponseReturnValue:
     form = _build_periods_form()(shown=association.digest, **current_days)
     for rule in retention.CONFIGURABLE_RULES:
         form[rule.setting].label.text = rule.what.render(current_language())
-        if rule.setting not in request.form:  # An older client does not know every period.
-            form[rule.setting].raw_data = [str(current_days[rule.setting])]
     if form.validate_on_submit():
         new_days = {name: form[name].data for name in current_days}
         with form.catch_errors(Conflict):

@@ -22,16 +22,15 @@ from wtforms.validators import Length, StopValidation
 from wtforms.widgets import CheckboxInput
 
 from portal import db
-from portal.campaigns.forms import ORDER_LABELS, LetterOptionsForm, read_recipients
+from portal.campaigns.forms import ORDER_LABELS, LetterOptionsForm
 from portal.campaigns.letter_options import CONTACT_FIELDS
-from portal.campaigns.recipients import format_recipients
+from portal.campaigns.recipients import format_recipients, parse_recipients
 from portal.core.i18n.messages import get_localized_text
 from portal.core.permissions import Permission
 from portal.drafting.forms.letters import NewLetterForm
 from portal.drafting.imports.addressees import (
     MAX_ADDRESS,
     build_addressee,
-    detect_addressee,
     suggest_addressee,
 )
 from portal.drafting.imports.conventions import RECIPIENT_LABEL
@@ -43,7 +42,6 @@ from portal.members.forms.replacement import ReplacementForm
 from portal.members.registry.printing import check_address
 from portal.members.service import find_association
 from portal.sending.terms import LinkChoice, Terms
-from portal.signoffs.forms.future_letters import FutureLettersForm
 from portal.signoffs.forms.opening import RoundTermsForm
 from portal.signoffs.quorum.rules import RULE_PRESETS
 from portal.signoffs.sign_on.links import MAX_ELIGIBILITY
@@ -105,25 +103,20 @@ class LetterForm(NewLetterForm):
         own = Letterhead(list(association.names.values()))
         head = [block.text for block in imported.assignments if block.part is Part.letterhead]
         lines = guess_postal_address(head, own) or guess_postal_address(imported.stationery, own)
-        self.offers_address = self.can_review and bool(lines)
+        self.offers_address = bool(lines)
         return {"own_address": "\n".join(lines)} if self.offers_address else {}
 
     def validate_addressee(self, field: StringField) -> None:
         """Require a name, unless the user can have chosen a statement or the recipient of a copied letter."""
         has_details = any((self[name].data or "").strip() for name in _RECIPIENT_DETAILS)
-        is_required = has_details or self.start.data == "template" or not self.can_review
+        is_required = has_details or self.start.data == "template"
         if is_required and not (field.data or "").strip():
             raise StopValidation(_l("Enter the letter’s recipient."))
 
     def detect_values(self, imported: ImportedLetter) -> dict[str, str]:
         """Return the letter's subject, recipients and copies. Another recipient does not get its address."""
-        detected, shown, typed = (
-            suggest_addressee(imported, self._load_letterhead())
-            if self.can_review
-            else detect_addressee(imported),
-            self.shown_values,
-            (self.addressee.data or "").strip(),
-        )
+        detected = suggest_addressee(imported, self._load_letterhead())
+        shown, typed = self.shown_values, (self.addressee.data or "").strip()
         name = get_localized_text(detected["names"], "en")
         is_correction = typed and shown.keys() & _RECIPIENT_DETAILS
         is_same = is_correction or typed in {name, shown.get("addressee", "")}
@@ -163,7 +156,7 @@ class LetterForm(NewLetterForm):
             " ".join((field.data or "").split()) for field in (self.addressee, self.person, self.office)
         )
         addressee = build_addressee(name, split("address"), (), split("cc"), person, office)
-        addressee |= read_recipients(self.recipients)
+        addressee |= parse_recipients(self.recipients.data or "")
         return {"addressee": addressee, "collects_works": bool(self.collects_works.data)}
 
 
@@ -196,10 +189,7 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, ReplacementForm):
         _l("Order of signatories"), choices=list(ORDER_LABELS.items()), validate_choice=False
     )
     copy_colleagues = BooleanField(_l("Copy companies’ colleagues"), default=True)
-    offers_copies = HiddenField()
-    """Set by a page that shows the choice. A program that omits it copies nobody."""
     appoint = SelectMultipleField(validate_choice=False)
-    offers_future = FutureLettersForm.offers_future
     issuers = SelectMultipleField(
         _l("Companies that issue the letter jointly with the association"),
         option_widget=CheckboxInput(),
@@ -216,25 +206,13 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, ReplacementForm):
         is_submitted = self.sign_on.raw_data or self.eligibility.raw_data
         return LinkChoice(bool(self.sign_on.data), self.eligibility.data or "") if is_submitted else None
 
-    def get_copy_choice(self) -> bool | None:
-        """Return whether to copy colleagues, or None if the request did not include the option."""
-        return (
-            bool(self.copy_colleagues.data)
-            if self.offers_copies.data or self.copy_colleagues.raw_data
-            else None
-        )
-
-    def get_appointed(self) -> list[str] | None:
-        """Return the members ticked under “Future letters too”, or None if the request had no such choice."""
-        return list(self.appoint.data or ()) if self.offers_future.data else None
-
     def carry_terms(self, terms: Terms, now: datetime) -> None:
         """Start from the letter's earlier terms, except in the fields that were submitted."""
         deadline = self.deadline.data
         self.prefill_from(terms.rule, terms.vote, now)
         presets = (name for name, condition in RULE_PRESETS.items() if condition == self.earlier_condition)
         self._fill(threshold=next(presets, CUSTOM_THRESHOLD), message=terms.message)
-        if not self.offers_copies.data:
+        if not self.entries:
             self.copy_colleagues.data = terms.copy_colleagues is not False
         if not terms.is_for_signing:
             self._fill(deadline=deadline, message="")

@@ -248,9 +248,8 @@ def test_import_shows_the_box_before_it_changes_an_account(acme):
         ("change_signer", {"future_letters": []}, "can still sign the company’s other letters"),
         ("review", {"appoint": []}, "can still sign for the company"),
         ("correct", {"name": KANA.name, **KEEP}, "can still act for the company"),
-        ("make_signer", {"offered_seats": [], **KEEP}, ""),
     ],
-    ids=["one letter", "one letter on Review", "correction", "released POST"],
+    ids=["one letter", "one letter on Review", "correction"],
 )
 def test_other_changes_take_no_role(acme, page, entries, notice):
     acme.join()

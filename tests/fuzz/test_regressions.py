@@ -144,7 +144,7 @@ def test_overlong_host_header_is_rejected(portal_app):
 def test_non_ascii_import_table_and_signoff_without_form_key_are_rejected(site):  # noqa: F811
     scenario = site.scenario
     response = submit(
-        site.client(scenario.staff), "/members/import/confirm", on="/members/import", table="表", shown="x"
+        site.client(scenario.staff), "/members/import/confirm", on="/members/import", table="表", reviewed="x"
     )
     assert response.status_code == 404
     vote = scenario.open(deadline=scenario.staff.at + timedelta(days=20))

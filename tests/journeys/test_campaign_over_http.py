@@ -86,7 +86,10 @@ def test_pasted_finished_letter_is_sealed_with_each_part_in_its_place(installati
     staff.submit_form(**read_text_areas(staff.response.text))
     assert 'value="Lapsed Locks Ltd"' in staff.response.text
     staff.submit_form(**{"remove-all": "1"})
-    staff.submit_form(lines=f"Takahashi Eizo Inc., Naoko, {signer.email}").submit_form(send="1")
+    staff.submit_form(lines=f"Takahashi Eizo Inc., Naoko, {signer.email}")
+    if staff.path.endswith("/signers"):
+        staff.press_button("Continue")
+    staff.submit_form(send="1")
     status = staff.path
     wishes.choose("Takahashi Eizo Inc.", "public")
     signer.open_page(f"{status}/sign").submit_form(

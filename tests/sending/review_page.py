@@ -9,6 +9,7 @@ import pytest
 from tests.application.html_checks import ValidatingClient
 from tests.signoffs.rounds.review_form import read_review_form
 from tests.support.scenarios.office import LINES
+from tests.support.scenarios.signers_page import enter_signers
 from tests.support.scenarios.voting_site import Site
 from tests.support.signing import read_submission
 
@@ -36,6 +37,4 @@ def click(client, response, label, **fields):
 
 def open_review(site):
     staff = site.scenario.staff
-    return site.get(
-        staff, site.post(staff, f"/drafts/{site.scenario.letter.id}/signers", lines=LINES).location
-    )
+    return site.get(staff, enter_signers(site.client(staff), site.scenario.letter.id, lines=LINES))

@@ -8,11 +8,12 @@ from portal import db
 from portal.core.errors import ValidationError
 from portal.sending.service import Signer, circulate_letter
 from portal.signoffs.service import cancel_round
-from tests.application.small_app import client_of, submit
+from tests.application.small_app import client_of
 from tests.sending.review_page import click
 from tests.signoffs.scenario import BOTH_LEVELS, build_scenario
 from tests.support.disclosure import HIDDEN
 from tests.support.queued_mail import list_mail
+from tests.support.scenarios.signers_page import enter_signers
 from tests.support.sessions import bypass_step_up
 
 MESSAGE = "Company 1, Inc. signed the last draft."
@@ -47,7 +48,7 @@ def test_staff_keep_the_message_at_strict_and_are_told_that_it_was_sent(app):
     scenario = cancel_after_unnamed_signature("strict")
     bypass_step_up(app)
     staff, draft = client_of(app, scenario.staff), f"/drafts/{scenario.letter_id}"
-    submit(staff, f"{draft}/signers", lines="Rival Films, Ann Lee, ann@rival.example")
+    enter_signers(staff, scenario.letter_id, lines="Rival Films, Ann Lee, ann@rival.example")
     question = click(staff, staff.get(f"{draft}/review"), "Circulate for comments", message=MESSAGE)
     assert MESSAGE not in str(list_mail("invitation"))
     status = click(staff, question, "Keep and continue")

@@ -12,6 +12,7 @@ from portal.members.registry.importer import import_members, plan_import
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.recipient_language import choose_recipient_language
 from tests.sending.review_page import open_review, press, site  # noqa: F401 - site is a fixture
+from tests.support.scenarios.signers_page import enter_signers
 
 
 @pytest.mark.parametrize(
@@ -75,7 +76,7 @@ def test_country_that_earlier_release_assumed_is_shown_before_sending(site, offi
 
 def test_unknown_country_needs_no_confirmation(site, office):  # noqa: F811
     lines = "Borealis, Kim Vale, kim@office.example"
-    review = site.post(office.staff, f"/drafts/{office.letter.id}/signers", lines=lines).location
+    review = enter_signers(site.client(office.staff), office.letter.id, lines=lines)
     press(site, site.get(office.staff, review), 303, send="1", signatory_style="names", locations="y")
 
 

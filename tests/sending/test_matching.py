@@ -202,9 +202,6 @@ def test_add_company_asks_about_similar_member_and_reports_result(site, office):
     add("Acme AB", 200, asked="Acme Oy", answer=acme)
     assert "The member Acme, Inc. was added." in add("Acme Oy", asked="Acme Oy", answer=acme)
     assert "Acme AB was added as a new member." in add("Acme AB", asked="Acme AB", answer="new")
-    page = add("Acme BV", asked=None)
-    assert "Acme BV was added as a new member." in page
-    assert "may be an existing member" in page
 
 
 def test_change_signer_reports_other_uses_of_address_before_sending(site, office):  # noqa: F811

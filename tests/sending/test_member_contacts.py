@@ -42,14 +42,9 @@ def test_pasted_contact_fills_signers(app, office):
     assert "Either paste a list" in site.post(office.staff, "/members/import", 422).text
     preview = site.post(office.staff, "/members/import", 200, lines=LINE).text
     assert "Bob Ray" in preview
-    fields = lxml.html.fromstring(preview).get_element_by_id("import").fields
-    site.post(
-        office.staff,
-        "/members/import/confirm",
-        page="/members/import",
-        table=fields["table"],
-        shown=fields["shown"],
-    )
+    form = lxml.html.fromstring(preview).get_element_by_id("import")
+    fields = dict(form.form_values()) | {"change-people": "yes"}
+    site.post(office.staff, form.action, page="/members/import", **fields)
     path, button = f"/drafts/{office.letter.id}/signers", {"select-all": "1"}
     page = site.post(office.staff, path, 200, **button).text
     assert {"Bob Ray", "Director", BOB} <= set(lxml.html.fromstring(page).xpath("//li//input/@value"))

@@ -1,6 +1,5 @@
 """The Letter, Signers and Review pages, and their API operations."""
 
-import html
 import io
 import re
 from datetime import timedelta
@@ -16,16 +15,18 @@ from portal.sending.signers import MAX_SIGNERS
 from tests.drafting.letters import FINISHED
 from tests.sending import review_page
 from tests.sending.review_page import open_review, press
+from tests.sending.secretary import Secretary
 from tests.signoffs.rounds.review_form import read_review_form
 from tests.support.scenarios.office import LETTER, LINES
+from tests.support.scenarios.signers_page import enter_signers, submit_signers
 
 site = review_page.site  # the fixture
 
 
 def test_letter_is_sent_through_letter_signers_and_review_pages(site, office):
     staff = office.staff
-    signers = site.post(staff, "/letters/new", addressee="Port Authority", text=LETTER).location
-    review = site.post(staff, signers, lines=LINES).location
+    signers = Secretary(site).start(303, addressee="Port Authority", text=LETTER).response.location
+    review = enter_signers(site.client(staff), signers.split("/")[2], lines=LINES)
     page = site.get(staff, review)
     assert all(text in page for text in ("Harbour fees", "Port Authority", "株式会社青空", "keep the fees"))
     assert "Check before you send" not in page
@@ -51,9 +52,9 @@ def test_letter_that_would_reach_nobody_is_not_sent(site, office):
     assert office.column("SELECT id FROM round") == []
 
 
-def test_new_letter_needs_addressee_and_text_template_or_copy(site, office):
+def test_new_letter_needs_text_template_or_copy(site, office):
     site.post(office.staff, "/letters/new", 422, addressee="Ministry")
-    assert "keep the fees" in site.post(office.staff, "/letters/new", 422, text=LETTER).text
+    assert "keep the fees" in site.post(office.staff, "/letters/new", 200, text=LETTER).text
     assert len(office.column("SELECT id FROM campaign")) == 1
     assert "/brief" in site.post(office.staff, "/letters/new", addressee="Labs", start="template").location
     editor = site.post(
@@ -111,7 +112,9 @@ def test_uploaded_and_picked_signers_survive_validation_errors(site, office):
     picked = {"picked": acme, f"name_{acme}": "Jane Smith"}
     page = site.post(office.staff, path, 422, file=(io.BytesIO(table), "signers.csv"), **picked).text
     assert all(text in page for text in ("1 row needs", 'value="夕日"', 'value="Jane Smith"', "Acme, Inc."))
-    site.post(office.staff, path, lines='"Bell, Book", Bo, bo@bell.example', **picked)
+    enter_signers(
+        site.client(office.staff), office.letter.id, lines='"Bell, Book", Bo, bo@bell.example', **picked
+    )
     page = site.get(office.staff, path)
     assert all(text in page for text in ("Bell, Book", 'value="Jane Smith"', 'value="legal@acme.example"'))
 
@@ -121,15 +124,8 @@ def test_signers_form_accepts_fields_for_maximum_number_of_signers(site, office)
     ids = [f"{number:032x}" for number in range(MAX_SIGNERS)]
     fields = {"picked": ids, **{f"{field}_{id_}": "x" for field in ("name", "email") for id_ in ids}}
     path = f"/drafts/{office.letter.id}/signers"
-    site.post(office.staff, path, lines=LINES, file=(io.BytesIO(), ""), **fields)
+    enter_signers(site.client(office.staff), office.letter.id, lines=LINES, file=(io.BytesIO(), ""), **fields)
     assert "acme" in site.get(office.staff, path)
-
-
-def read_preview_fields(page):
-    """Return the fields with which a client of version 0.2 continues from the preview."""
-    hidden = re.findall(r'name="(import-state|previewed|table)" value="([^"]*)"', page)
-    lines = re.search(r"<textarea[^>]*>(.*?)</textarea>", page, re.DOTALL)[1]
-    return {name: html.unescape(value) for name, value in [*hidden, ("lines", lines), ("checked", "1")]}
 
 
 @pytest.mark.integration
@@ -143,28 +139,25 @@ def test_signers_in_hidden_spreadsheet_rows_are_previewed_and_can_be_skipped(sit
             sheet.write_row(index, 0, row.split())
         sheet.set_row(2, options={"hidden": True})
     bell = "Bell, Bo, bo@bell.example"
-    for lines, added in (("", ""), (bell, ""), ("", f"\n{bell}")):
-        page = site.post(
-            office.staff, path, 200, lines=lines, file=(io.BytesIO(out.getvalue()), "a.xlsx")
-        ).text
+    for lines, added in (("", ""), (bell, ""), ("", bell)):
+        client, file = site.client(office.staff), (io.BytesIO(out.getvalue()), "a.xlsx")
+        page = site.post(office.staff, path, 200, rows="", lines=lines, file=file).text
         assert "hidden or filtered out" in page
-        answer = {**read_preview_fields(page), "answer-0": "skip"}
-        del answer["checked"]
-        fields = read_preview_fields(site.post(office.staff, path, 200, **answer).text)
-        site.post(office.staff, path, **{**fields, "lines": fields["lines"] + added})
+        page = submit_signers(client, page, 200, **{"answer-0": "skip"}).text
+        if added:
+            page = submit_signers(client, page, 200, lines=added).text
+        submit_signers(client, page, 303)
         saved = site.get(office.staff, path)
         assert ("sato@" in saved, "al@old" in saved, "bo@bell" in saved) == (True, False, bool(lines + added))
 
 
-def test_edited_signer_lines_override_uploaded_file_after_column_mapping(site, office):
+def test_edited_signers_override_uploaded_file_after_column_mapping(site, office):
     path, table = f"/drafts/{office.letter.id}/signers", b"Company,Lead,Email\nYuhi,Sato,sato@yuhi.example"
-    fields = read_preview_fields(site.post(office.staff, path, 422, file=(io.BytesIO(table), "a.csv")).text)
-    del fields["checked"]
-    site.post(office.staff, path, 422, **fields, **{"column-0": "company", "column-1": "company"})
-    site.post(office.staff, path, 422, **{**fields, "table": "x"})
-    columns = {"column-0": "company", "column-1": "name", "column-2": "email"}
-    fields = read_preview_fields(site.post(office.staff, path, 200, **fields, **columns).text)
-    site.post(office.staff, path, **{**fields, "lines": fields["lines"].replace("Sato", "Ito")})
+    client = site.client(office.staff)
+    page = site.post(office.staff, path, 422, file=(io.BytesIO(table), "a.csv")).text
+    submit_signers(client, page, 422, **{"column-0": "company", "column-1": "company"})
+    page = submit_signers(client, page, 200, **{"column-1": "name"}).text
+    submit_signers(client, page, 303, **{"name-0": "Ito"})
     assert office.column("SELECT company || name || email FROM planned_signer") == [
         "YuhiItosato@yuhi.example"
     ]
@@ -175,10 +168,7 @@ def test_notices_for_pasted_signers_must_be_acknowledged_alongside_upload(site, 
     lines = "Company,Name,Email,Email\nAsahi,Ito,ito@asahi.example,ito@old.example"
     page = site.post(office.staff, path, 200, lines=lines, file=(io.BytesIO(table), "a.csv")).text
     assert "In the pasted text: Columns 3" in page
-    checked = re.search(r'name="checked" value="(.*?)"', page)[1]
-    fields = {**read_preview_fields(page), "lines": lines, "checked": checked}
-    site.post(office.staff, path, 200, **{**fields, "checked": "other notices"})
-    site.post(office.staff, path, **fields)
+    submit_signers(site.client(office.staff), page, 303)
 
 
 @pytest.mark.variation
@@ -258,10 +248,9 @@ def test_changed_column_mapping_is_previewed_before_signers_are_saved(site, offi
     path = f"/drafts/{office.letter.id}/signers"
     table = "Company,Lead,Email\nYuhi,佐藤 様,sato@yuhi.example".encode()
     page = site.post(office.staff, path, 422, file=(io.BytesIO(table), "a.csv")).text
-    settings = {"import-settings": "1", "column-0": "company", "column-1": "name", "column-2": "email"}
-    page = site.post(office.staff, path, 200, **read_preview_fields(page), **settings).text
+    page = submit_signers(site.client(office.staff), page, 200, **{"column-1": "name"}).text
     assert "The import settings have changed." in page
-    site.post(office.staff, path, **read_preview_fields(page), **settings)
+    submit_signers(site.client(office.staff), page, 303)
     assert office.column("SELECT company || name || email FROM planned_signer") == [
         "Yuhi佐藤sato@yuhi.example"
     ]

@@ -14,6 +14,7 @@ from tests.sending.review_page import open_review, press, site  # noqa: F401 - a
 from tests.sending.test_without_mail_server import enter_server
 from tests.signoffs.rounds.review_form import read_review_form
 from tests.support.scenarios.office import LETTER
+from tests.support.scenarios.signers_page import enter_signers
 
 pytestmark = pytest.mark.variation
 
@@ -94,6 +95,6 @@ def test_review_links_to_exhibits(site, office):  # noqa: F811
 @pytest.mark.parametrize(("company", "is_unsorted"), [("株式会社北斗", True), ("ホクト", False)])
 def test_review_promises_an_order_only_if_the_names_can_be_sorted(site, office, company, is_unsorted):  # noqa: F811
     lines = f"{company}, Jo, jo@hokuto.example"
-    path = site.post(office.staff, f"/drafts/{office.letter.id}/signers", lines=lines).location
+    path = enter_signers(site.client(office.staff), office.letter.id, lines=lines)
     page = press(site, site.get(office.staff, path), 200, save_options="1", order_rule="gojuon")
     assert ("No particular order" in page) == is_unsorted

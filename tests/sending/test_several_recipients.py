@@ -3,7 +3,6 @@
 import pytest
 
 from portal import db
-from portal.campaigns.forms import CampaignForm, read_recipients
 from portal.campaigns.recipients import normalize_addressee, parse_recipients
 from portal.drafting import service as drafting
 from portal.drafting.imports.addressees import detect_addressee
@@ -54,9 +53,3 @@ def test_lines_survive_an_edit_and_are_shown_to_staff_and_signers(app, office, s
     signer = Visitor(app)
     assert HEAD.replace("\n", "<br>") in signer.client.get(signer.link).text
     assert [line in read_mail(signer.address)[0] for line in LINES] == [True, False]
-
-
-@pytest.mark.parametrize(("marker", "expected"), [({}, ["A", "B"]), ({"has_recipient_lines": "1"}, ["A, B"])])
-def test_older_client_still_sends_one_recipient_on_each_line(app, marker, expected):
-    with app.test_request_context(method="POST", data={"recipients": "A\r\nB", **marker}):
-        assert read_recipients(CampaignForm().recipients)["recipients"] == expected

@@ -55,13 +55,6 @@ def test_list_of_known_members_goes_straight_to_review(user):
 
 
 @pytest.mark.variation
-def test_older_client_that_echoes_hidden_fields_replaces_list_without_preview(user):
-    user.send(303, lines=ACME).reopen()
-    user.submit(303, lines=YUHI)
-    assert [signer.company for signer in user.saved] == ["Yuhi Ltd"]
-
-
-@pytest.mark.variation
 def test_new_company_is_shown_before_saving_and_saved_list_can_be_extended(user):
     assert "New company" in user.send(lines=YUHI).page
     assert (user.saved, user.fields["lines"]) == ((), "")

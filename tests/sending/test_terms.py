@@ -48,12 +48,6 @@ def test_resent_letter_keeps_its_terms(site, office, rule, omit_terms):  # noqa:
     assert set(office.column("SELECT message FROM signature_request")) == {"Thank you."}
 
 
-def test_program_that_posts_to_review_opens_a_round_that_lapses(site, office):  # noqa: F811
-    press(site, open_review(site), 303, send="1", pause_at_deadline=[])
-    signoffs.close_due_rounds(system_actor(list_rounds(office)[0].deadline))
-    assert list_rounds(office)[0].state == "lapsed"
-
-
 def test_status_offers_to_extend_or_end_after_a_missed_deadline(site, office):  # noqa: F811
     status = press(site, open_review(site), 303, send="1")
     later = list_rounds(office)[0].deadline + timedelta(days=10)

@@ -88,11 +88,6 @@ class ImportForm(Form):
     part_labels, replaced_parts = PART_LABELS, REPLACED_PARTS
 
     @property
-    def can_review(self) -> bool:
-        """Whether the client can show the parts page. Released clients do not expect it."""
-        return request.form.get("import") != "yes"
-
-    @property
     def was_reviewed(self) -> bool:
         """Whether the request comes from the parts page."""
         return bool(self.detected.raw_data)
@@ -155,8 +150,8 @@ class ImportForm(Form):
         return import_file(*upload, parts=parts, letterhead=self._load_letterhead())
 
     def _load_letterhead(self) -> Letterhead | None:
-        """Return the association's letterhead, or None for a released client, which imports as it did."""
-        association = db.read(find_association, current_actor()) if self.can_review else None
+        """Return the association's letterhead, or None if its details have not been entered."""
+        association = db.read(find_association, current_actor())
         if association is None:
             return None
         address = [line for lines in association.address.values() for line in lines]
@@ -183,7 +178,7 @@ class ImportForm(Form):
         wants_page = "update" in request.form if self.was_reviewed else imported.needs_review
         # The question about a recipient says what happens without one.
         lacks_input = self.needs_input and not self._was_rejected(Part.recipient)
-        must_ask = self.can_review and (wants_page or lacks_input)
+        must_ask = wants_page or lacks_input
         if must_ask or self.was_reviewed:
             self.pending = imported = drop_removal_notice(imported)
         if must_ask and upload is not None:

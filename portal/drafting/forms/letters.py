@@ -158,12 +158,11 @@ class PdfLetterForm(LetterFileForm):
         old, new = map(_join_pdf_text, (self.former, imported.to_document("")))
         return [line for line in lines if new and _compact(line) in old and _compact(line) not in new]
 
-    def detect_values(self, _imported: ImportedLetter) -> dict[str, str]:  # The parameter's name is released.
+    def detect_values(self, imported: ImportedLetter) -> dict[str, str]:
         """Suggest the new file's subject, which replaces only one that came from the former file."""
-        is_first_page = self.can_review and not self.was_reviewed
-        if is_first_page and self.list_outdated([self.subject.data or ""], _imported):
+        if not self.was_reviewed and self.list_outdated([self.subject.data or ""], imported):
             self.subject.data = ""
-        return {"subject": guess_pdf_subject(_imported.pdf) if _imported.pdf else ""}
+        return {"subject": guess_pdf_subject(imported.pdf) if imported.pdf else ""}
 
 
 def _join_pdf_text(document: Document) -> str:
@@ -228,21 +227,16 @@ class NewLetterForm(LetterFileForm):
         """The pasted text, or an empty string if the user chose to upload a file instead."""
         return "" if self.start.data == "upload" else self.text.data or ""
 
-    @property
-    def can_review(self) -> bool:
-        """Whether the client can show the parts page. Released clients import without ``start``."""
-        return bool(self.start.raw_data)
-
     def read_file(self) -> tuple[bytes, str] | None:
         """Return the file's content and name, or None if the user chose to paste text instead."""
-        return None if self.start.raw_data and self.pasted_text.strip() else super().read_file()
+        return None if self.pasted_text.strip() else super().read_file()
 
     def import_letter(
         self, upload: tuple[bytes, str] | None, parts: Sequence[Part] | None = None
     ) -> ImportedLetter:
         """Import the uploaded file or the pasted text. Raises `ValidationError`."""
         text = self.pasted_text
-        if self.start.data != "upload" and bool(text.strip()) == (upload is not None):
+        if self.start.data != "upload" and not (text.strip() or upload):
             message = msg("Either paste your letter or choose a file.")
             raise ValidationError([FieldError("text", message)])
         if not text.strip():
@@ -265,9 +259,7 @@ class NewLetterForm(LetterFileForm):
             return None
         language, text = next(iter(imported.texts.items()))
         style = (self.subject_style.data or "").strip()
-        # A client that gives a subject without a style expects it to be printed.
-        is_default = not style or (request.form.get("subject") and not self.subject_style.raw_data)
-        text = replace(text, subject_style=None if is_default else SubjectStyle(style))
+        text = replace(text, subject_style=SubjectStyle(style) if style else None)
         subject = " ".join(self.subject.data.split())
         if self._was_rejected(Part.subject) and text.subject_style is SubjectStyle.unprinted:
             return replace(imported, texts={**imported.texts, language: replace(text, subject=subject)})

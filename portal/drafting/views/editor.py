@@ -347,7 +347,7 @@ def _merge_into_form(
     for code, stored in db.read(working_copy.get_working_copy, current_actor(), letter_id=view.id).items():
         base_text, yours = form[f"began_{code}"].data, form[f"text_{code}"].data or ""
         if is_unasked and (base_text or "").split() == plain_text.remove_ids(stored.text).split():
-            continue  # A program may send an old version with a new page's base. Merging would overwrite.
+            continue  # There is nothing to merge. If the version is stale all the same, saving rejects it.
         if base_text and form[f"text_{code}"].raw_data and form[f"version_{code}"].data != stored.version:
             result[code] = merge.merge_texts(
                 *map(plain_text.remove_ids, (base_text, stored.text, yours)), by_word=True

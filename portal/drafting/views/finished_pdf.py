@@ -108,7 +108,7 @@ def _replace_file(letter: LetterView, form: PdfLetterForm, imported: ImportedLet
     act = current_actor()
     response = replace_with_upload(letter, form, set_subject(imported, _read_subject(form)))
     lines = list_address_lines(db.read(get_campaign, act, letter.campaign_id).addressee)
-    if not (form.can_review and (outdated := form.list_outdated(lines, imported))):
+    if not (outdated := form.list_outdated(lines, imported)):
         return response
     flash_problem(msg("The new file no longer has “%(line)s”. Check the recipient.", line=outdated[0]))
     url = url_for("campaigns.edit", campaign_id=letter.campaign_id)

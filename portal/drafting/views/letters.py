@@ -196,8 +196,7 @@ def _create_letter(act: Actor, campaign_id: str, form: NewLetterForm) -> Respons
     """Start the letter and redirect to it, or return None if the form needs more input."""
     if form.start.data == "template":
         return redirect(url_for("drafting.brief", campaign_id=campaign_id, start="yes"), 303)
-    # Released clients send ``copy`` without ``start``.
-    if form.start.data == "copy" or (form.copy.data and not form.start.raw_data):
+    if form.start.data == "copy":
         letter = db.run(imports.copy_letter, act, campaign_id=campaign_id, letter_id=form.copy.data or "")
         return flash_and_redirect(msg("Letter copied."), "drafting.edit", letter_id=letter.id)
     upload = form.read_file()

@@ -76,7 +76,7 @@ class MemberForm(Form):
     contact_language = SelectField(
         _l("Contact language"),
         choices=[("", _l("Detect from the name")), *LANGUAGE_NAMES.items()],
-        validate_choice=False,  # Released clients omit it. The registry validates it.
+        default="",
     )
     contact_email = StringField(_l("Contact email address"), [Length(max=320)])
     shown = HiddenField()
@@ -131,7 +131,8 @@ class ConfirmMemberImportForm(ReplacementForm):
     permission = Permission.invitation_send
 
     table = HiddenField(validators=[InputRequired()])
-    shown = HiddenField()
+    reviewed = HiddenField(validators=[InputRequired()])
+    """The digest of the preview."""
 
 
 class InviteForm(StepUpForm):

@@ -19,7 +19,6 @@ class ReplacementForm(StepUpForm):
         """Return True if the form was sent with Remove account ticked for *seat*."""
         return seat is not None and seat.id in (self.remove_seats.data or ())
 
-    def get_account_choice(self) -> AccountChoice | None:
-        """Return what staff chose, or None for a client whose form has no such choice."""
-        offered = self.offered_seats.data
-        return AccountChoice(self.about, offered, self.remove_seats.data or ()) if offered else None
+    def get_account_choice(self) -> AccountChoice:
+        """Return what staff chose."""
+        return AccountChoice(self.about, self.offered_seats.data or (), self.remove_seats.data or ())

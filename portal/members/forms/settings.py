@@ -71,7 +71,6 @@ class SettingsForm(Form):
 class AssociationDetailsForm(SettingsForm):
     """The association's name, address, language and time zone."""
 
-    section = HiddenField(default="details")  # Distinguishes this form from `AssociationForm`.
     name_en = StringField(_l("Name (Latin script)"), [Length(max=200)])
     name_ja = StringField(_l("Name (Japanese)"), [Length(max=200)], render_kw={"lang": "ja"})
     code = StringField(_l("Reference number prefix"), [InputRequired(), Length(max=12)])
@@ -91,9 +90,9 @@ class AssociationDetailsForm(SettingsForm):
 
     @property
     def choices(self) -> dict[str, Any]:
-        country = {"country": find_member_country(self.country.data) or ""} if self.country.raw_data else {}
+        country = find_member_country(self.country.data) or ""
         zone = {"timezone": self.timezone.data} if self.timezone.data in list_time_zones() else {}
-        return {**super().choices, "calendar": self.calendar.data or "western", **zone, **country}
+        return {**super().choices, "calendar": self.calendar.data or "western", "country": country, **zone}
 
     @property
     def values(self) -> dict[str, Any]:
@@ -200,10 +199,6 @@ class SigningRulesForm(SettingsForm):
             "second_factor_for_all": view.second_factor_for_all,
             "addressee_edition": bool(view.settings.get("members_get_addressee_edition")),
         }
-
-
-class AssociationForm(AssociationDetailsForm, ReminderSettingsForm, SigningRulesForm):
-    """All three groups in one submission. No page shows it, but ``POST /association/edit`` accepts it."""
 
 
 class AssuranceForm(StepUpForm):

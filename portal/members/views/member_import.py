@@ -48,10 +48,9 @@ from portal.web.imports import (
     read_import_choices,
     read_previous_choices,
 )
-from portal.web.responses import flash_and_redirect, flash_message
+from portal.web.responses import flash_message
 
 _PASTED = "text:"
-_COMPRESSED = "zlib:"
 _MAX_NAMES = 5
 _QUESTION_FIELDS = {
     "membership": {"status"},
@@ -115,7 +114,7 @@ def _preview_import(errors: tuple[FieldError, ...] = ()) -> ResponseReturnValue:
         labels={option: label.render(act.language) for option, label in labels.items()},
         fields=MemberForm(formdata=None),
         accounts_form=ReplacementForm(),
-        confirm=ConfirmMemberImportForm(formdata=None, table=table, shown=review.plan_digest).bind_to(
+        confirm=ConfirmMemberImportForm(formdata=None, table=table, reviewed=review.digest).bind_to(
             review.digest
         ),
     ), 422 if errors or (review.problems and not review.companies) else 200
@@ -190,6 +189,7 @@ def _read_decisions() -> Decisions:
     """Read the preview's controls. A default is sent as an empty value, so it can follow other changes."""
     form, current = request.form, set(request.form.getlist("current"))
     statuses = {status: status in current for status in form.getlist("status")}
+    # The page lacks this box if the person was only just set to Remove. The preview is then shown again.
     removes_accounts = "remove_account" in form if "offers_accounts" in form else None
     return Decisions(
         form.to_dict(),
@@ -197,7 +197,7 @@ def _read_decisions() -> Decisions:
         set(form.getlist("left")),
         "copy_all" in form,
         removes_accounts,
-        requires_answers="has_questions" in form,
+        requires_answers=True,
     )
 
 
@@ -205,17 +205,15 @@ def _encode_table(data: bytes | str) -> str:
     """Encode a file or pasted text for the hidden field in which the preview page carries it."""
     if isinstance(data, str):
         return _PASTED + _encode_table(data.encode())
-    return _COMPRESSED + base64.b64encode(zlib.compress(data)).decode()
+    return base64.b64encode(zlib.compress(data)).decode()
 
 
 def _decode_table(text: str) -> bytes | str:
-    """Reverse `_encode_table`. Programs can also send plain base64."""
-    encoded = text.removeprefix(_PASTED)
+    """Reverse `_encode_table`."""
     try:
-        data = base64.b64decode(encoded.removeprefix(_COMPRESSED), validate=True)
-        if encoded.startswith(_COMPRESSED):
-            # Stop at a size that the reader refuses, even as text of four bytes to a character.
-            data = zlib.decompressobj().decompress(data, 4 * (MAX_BYTES + 1))
+        compressed = base64.b64decode(text.removeprefix(_PASTED), validate=True)
+        # Stop at a size that the reader refuses, even as text of four bytes to a character.
+        data = zlib.decompressobj().decompress(compressed, 4 * (MAX_BYTES + 1))
         return data.decode() if text.startswith(_PASTED) else data
     except (ValueError, zlib.error) as error:
         raise NotFound from error
@@ -223,7 +221,7 @@ def _decode_table(text: str) -> bytes | str:
 
 @route(bp, "/members/import/confirm", Permission.member_import, methods=["POST"])
 def confirm() -> ResponseReturnValue:
-    """Apply the preview's decisions. A request without them imports all rows or none."""
+    """Apply the preview's decisions."""
     form = ConfirmMemberImportForm()
     if not form.validate_on_submit():
         return redirect(url_for("members.import"), 303)
@@ -232,9 +230,7 @@ def confirm() -> ResponseReturnValue:
         return redirect(url_for("members.import"), 307)  # 307 repeats the POST with the new settings.
     act, data = current_actor(), _decode_table(form.table.data)
     choices = read_import_choices(request.form, members.MEMBERS_SCHEMA)
-    if not (shown := request.form.get("reviewed")):
-        stored = db.run(members.import_members, act, data=data, shown=form.shown.data, choices=choices)
-        return flash_and_redirect(_describe_count(len(stored)), "members.index")
+    shown = form.reviewed.data
     try:
         if not form.needs_enrolment or "ends_roles" in request.form:
             act = form.bind_to(shown).verify_step_up()
@@ -261,15 +257,11 @@ def _preview_again() -> ResponseReturnValue:
     return _preview_import()
 
 
-def _describe_count(count: int) -> LazyMessage:
-    return msg_plural("%(n)s member added or updated.", "%(n)s members added or updated.", count)
-
-
 def _flash_result(review: ImportReview) -> None:
     count = sum(company.outcome in {"new", "changed"} for company in review.companies)
     staying = [one.member for one in review.companies if one.member and one.may_leave and not one.leaves]
     if count or not (review.leaving or staying):
-        flash_message(_describe_count(count))
+        flash_message(msg_plural("%(n)s member added or updated.", "%(n)s members added or updated.", count))
     if review.leaving:
         flash_message(msg("Has left: %(name)s", name=_list_names(review.leaving)))
     if staying:

@@ -16,7 +16,6 @@ from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.members.forms.settings import (
     AssociationDetailsForm,
-    AssociationForm,
     AssuranceForm,
     ReminderSettingsForm,
     SelfAppointmentForm,
@@ -50,9 +49,8 @@ def settings() -> ResponseReturnValue:
 @preserve_fields("code")
 def edit_association() -> ResponseReturnValue:
     """Enter or change the association's details."""
-    is_combined = request.method == "POST" and "section" not in request.form
     association = db.read(members.find_association, current_actor())
-    form = (AssociationForm if is_combined else AssociationDetailsForm).from_view(association)
+    form = AssociationDetailsForm.from_view(association)
     zone = get_hooks().get_default_time_zone()
     if request.method == "GET":
         form.timezone.data = zone

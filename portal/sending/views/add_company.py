@@ -29,10 +29,10 @@ from portal.signoffs.forms.future_letters import FutureLettersForm
 from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.requests import service as requests
 from portal.web.access import route
-from portal.web.context import current_actor, current_language
+from portal.web.context import current_actor
 from portal.web.form_errors import to_form_errors
 from portal.web.mail_notices import describe_sending
-from portal.web.responses import flash_and_redirect, flash_problem
+from portal.web.responses import flash_and_redirect
 
 
 class AddSignerForm(FutureLettersForm, ReplacementForm):
@@ -47,7 +47,7 @@ class AddSignerForm(FutureLettersForm, ReplacementForm):
         _l("Email address"), validators=[DataRequired(), Length(max=320)], render_kw={"inputmode": "email"}
     )
     asked = HiddenField()
-    """The company that ``answer`` is about. A client that omits this field is never asked a question."""
+    """The company that ``answer`` is about."""
     answer = HiddenField()
     """The id of a similar member, or "new"."""
 
@@ -85,7 +85,7 @@ def add_signer(round_id: str) -> ResponseReturnValue:
         form.asked.data = match.signer.company
         seat = _find_replaced_seat(match)
         choice = form.get_account_choice() if form.future_letters.data else None
-        if match.similar and form.asked.raw_data:
+        if match.similar:
             status, question = 200, match
         elif choice and seat and seat.id not in choice.offered_ids:
             status, signer = 200, match.signer
@@ -100,7 +100,7 @@ def add_signer(round_id: str) -> ResponseReturnValue:
                     signer=match.signer,
                     about=form.about,
                     copy_colleagues=copies,
-                    future_letters=form.get_future_choice(),
+                    future_letters=form.future_letters.data,
                     account_choice=choice,
                 )
             except StepUpRequiredError as error:
@@ -108,8 +108,6 @@ def add_signer(round_id: str) -> ResponseReturnValue:
             except PortalError as error:
                 problems, status = to_form_errors(error), error.status
             else:
-                if match.similar:
-                    flash_problem(match.describe_similar(current_language()))
                 return flash_and_redirect(_describe_result(match), "signoffs.show", round_id=round_id)
     context = {"round": view, "form": form, "problems": problems, "needs_step_up": needs_step_up}
     page = render_template(

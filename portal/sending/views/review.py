@@ -162,7 +162,7 @@ def _build_form(
     elif submitted is None and (supplemented := letter_review.letter.supplements):
         original = db.read(signoffs.get_round, act, round_id=supplemented.round_id)
         form.visibility.data, form.officers_needed.data = original.visibility.value, original.officers_needed
-    elif submitted is None:  # A client that omits the field keeps the form's default.
+    elif submitted is None:
         # Without invited companies the choice is hidden, so the last letter's must not apply unseen.
         visibility = db.read(find_last_visibility, act) if letter_review.lines else signoffs.Visibility.counts
         form.visibility.data, form.officers_needed.data = (
@@ -307,8 +307,14 @@ def _needs_step_up(act: Actor, form: ReviewForm, letter_review: service.Review) 
     return db.read(service.needs_invitations, act, review=letter_review, strict=bool(form.strict.data))
 
 
+def _offers_copies(letter_review: service.Review) -> bool:
+    """Return True if the companies have colleagues who can be copied. At Strict, nobody can."""
+    is_strict = db.fetch(requests.needs_step_up, letter_review.letter.campaign_id)
+    return not is_strict and bool(db.fetch(list_copied_names, letter_review))
+
+
 def _changes_accounts(form: ReviewForm, letter_review: service.Review) -> bool:
-    typed = db.fetch(list_typed_exceptions, letter_review) if form.offered_seats.data else ()
+    typed = db.fetch(list_typed_exceptions, letter_review)
     return any(one.usual_seat and one.match.key in (form.appoint.data or ()) for one in typed)
 
 
@@ -326,7 +332,7 @@ def _submit(
             (form.message.data or "").strip(),
             form.get_link_choice(),
             numbered_requests=_confirm_requests(act, form, letter_review),
-            copy_colleagues=form.get_copy_choice(),
+            copy_colleagues=form.copy_colleagues.data if _offers_copies(letter_review) else None,
         ),
         "letter_id": letter_review.letter.id,
         "signers": [match.signer for match in letter_review.matches],
@@ -337,7 +343,7 @@ def _submit(
         "letter_options": form.get_letter_options(),
         "order_rule": form.order_rule.data,
         "issuers": form.get_issuers(),
-        "appoint": form.get_appointed(),
+        "appoint": form.appoint.data or [],
         "account_choice": form.get_account_choice(),
     }
     if _needs_step_up(act, form, letter_review) or _changes_accounts(form, letter_review):
@@ -353,8 +359,7 @@ def _submit(
         act,
         seal=get_hooks().describe_seal(act.at),
         accept_typed_signatories=bool(form.accept_typed_signatories.data),
-        # Only the page posts this field, so a program's round still lapses at its deadline.
-        pause_at_deadline="pause_at_deadline" in request.form,
+        pause_at_deadline=True,
         **arguments,
     )
     message = (
@@ -481,6 +486,7 @@ def _describe_signers(act: Actor, letter_review: service.Review) -> dict[str, An
         "newcomers": db.read(service.list_newcomers, act, review=letter_review),
         "typed_signers": db.fetch(list_typed_exceptions, letter_review),
         "colleagues": db.fetch(list_copied_names, letter_review),
+        "offers_copies": _offers_copies(letter_review),
         "kept_copied": db.fetch(list_kept_names, letter_review),
     }
 

@@ -28,8 +28,7 @@ from portal.web.imports import TABLE_FILE_TYPES, UPDATE_FIELD, has_changed_setti
 _TABLE_FIELD: Final = "rows"
 """The hidden field that carries the table."""
 _ROW_BUTTONS: Final = ("match", "remove-row", "show-page")
-_TABLE_BUTTONS: Final = (*_ROW_BUTTONS, "select-all", "remove-all", "update-table")
-_BUTTONS: Final = (*_TABLE_BUTTONS, "answer-", UPDATE_FIELD)
+_BUTTONS: Final = (*_ROW_BUTTONS, "select-all", "remove-all", "update-table", "answer-", UPDATE_FIELD)
 """The names, or their first parts, of all buttons except “Continue”."""
 
 
@@ -72,20 +71,10 @@ class SignersForm(Form):
         """Whether a button in the table or its pager was pressed."""
         return any(name in request.form for name in _ROW_BUTTONS)
 
-    @property
-    def is_legacy(self) -> bool:
-        """Whether the client was written for version 0.2, where a valid list is saved at once.
-
-        Such a client may echo the page's hidden fields, but it sends none of the buttons added since.
-        """
-        is_adjusting = "source" in request.form and not self.is_continuing
-        return not is_adjusting and request.form.keys().isdisjoint(("continue", *_TABLE_BUTTONS))
-
     def load_table(self) -> SignerTable:
         """Return the table that the request carries. Raises `ValidationError` if it was altered."""
         value = request.form.get(_TABLE_FIELD)
-        is_replaced = self.is_legacy and (self.lines.data or self.file.data or "picked" in request.form)
-        if not value or is_replaced:
+        if not value:
             return SignerTable()
         try:
             return SignerTable([Row(**row) for row in _get_serializer().loads(value)])
@@ -117,9 +106,7 @@ class SignersForm(Form):
             return SignerEntries((), read_errors, list_problems=read_errors)
         parsed = submitted.parsed
         pasted, errors, notices = _read_beside_file(text) if submitted.is_separate else ((), (), ())
-        if self.is_legacy:
-            self.lines.data = submitted.text
-        elif submitted.is_separate:
+        if submitted.is_separate:
             self.lines.data = text if errors else ""
             submitted = replace(submitted, text=parsed.text, is_separate=False)
         elif not is_carried:

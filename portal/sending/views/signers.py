@@ -74,9 +74,8 @@ def signers(letter_id: str) -> ResponseReturnValue:
         offered = [] if stored else db.read(list_typed_signers, act, letter=letter)
         table.add(stored or offered)
     rows = _check_table(act, letter, table)
-    outdated = [] if form.is_legacy else _replace_former_signers(table, rows, suggestions)
-    keeps_all = form.is_legacy and "all_members" not in request.args
-    left_out = [] if keeps_all else _leave_out_unreachable(table, rows, suggestions)
+    outdated = _replace_former_signers(table, rows, suggestions)
+    left_out = _leave_out_unreachable(table, rows, suggestions)
     if outdated or left_out:
         rows = _check_table(act, letter, table)
     problems = entries.list_problems
@@ -221,9 +220,7 @@ def _update_table(
 
 
 def _needs_checking(form: SignersForm, entries: SignerEntries, rows: Sequence[CheckedRow]) -> bool:
-    """Return True if the user must see the table before it is saved. Older clients stop only for errors."""
-    if form.is_legacy:
-        return entries.needs_preview or any(row.has_error for row in rows)
+    """Return True if the user must see the table before it is saved."""
     has_unread_text = bool((form.lines.data or "").strip())
     return entries.needs_preview or has_unread_text or any(row.needs_attention for row in rows)
 

@@ -225,7 +225,7 @@ def test_only_the_portals_own_editor_resumes_after_signing_in(app, origin, resum
 @pytest.mark.parametrize("button", ["import", "add_image", "preview"])
 def test_uploaded_text_is_not_autosaved_until_it_is_saved(app, scenario, button):
     staff, url = client_of(app, scenario.staff), f"/drafts/{scenario.letter_id}/edit"
-    upload = {"file": (io.BytesIO(b"We ask you to stop."), "letter.txt"), "import": "yes"}
+    upload = {"file": (io.BytesIO(b"We ask you to stop."), "letter.txt"), "import": "review"}
     imported = staff.post(url, data=get_form_fields(staff.get(url).text) | upload)
     assert "<del>" in imported.text.partition("Saving makes these changes")[2]
     shown_again = staff.post(url, data=get_form_fields(imported.text) | {button: "yes"})

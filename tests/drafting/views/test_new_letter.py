@@ -4,6 +4,7 @@ import io
 import itertools
 import json
 
+import lxml.html
 import pytest
 
 from portal import db
@@ -63,18 +64,27 @@ def edit(staff, scenario, **data):
 
 
 @pytest.mark.variation
-def test_a_pasted_letter_opens_in_the_editor_with_its_notices(staff, scenario):
-    html = staff.get(start(staff, scenario, text=GERMAN).location).text
-    assert "Musterweg 1" in text_of(page(html)).partition("Some content was changed or removed")[2]
+def test_a_pasted_letter_opens_in_the_editor_after_its_parts_are_shown(staff, scenario):
+    forms = lxml.html.fromstring(start(staff, scenario, text=GERMAN).text).forms
+    (form,) = (form for form in forms if "detected" in form.inputs)
+    assert "{#" not in staff.get(start(staff, scenario, **dict(form.form_values())).location).text
     assert list(read_texts(scenario)) == ["de"]
-    assert "{#" not in html
+
+
+@pytest.mark.variation
+def test_import_notices_are_shown_until_the_letter_is_published(staff, scenario):
+    scenario.letter_id = db.run(
+        create_imported_letter, scenario.staff, campaign_id=scenario.campaign_id, imported=import_text(GERMAN)
+    ).id
+    html = staff.get(f"/drafts/{scenario.letter_id}/edit").text
+    assert "Musterweg 1" in text_of(page(html)).partition("Some content was changed or removed")[2]
     scenario.publish()
     assert "Musterweg" not in staff.get(f"/drafts/{scenario.letter_id}/edit").text
 
 
 def test_word_import_and_copy_reproduce_the_letter(staff, scenario, imported_revision):
     expected = read_texts(scenario)
-    assert start(staff, scenario, copy=imported_revision.letter_id).status_code == 303
+    assert start(staff, scenario, start="copy", copy=imported_revision.letter_id).status_code == 303
     assert (read_texts(scenario), scenario.letter_id != imported_revision.letter_id) == (expected, True)
     assert (
         start(
@@ -93,19 +103,17 @@ def test_template_or_paste_option_overrides_preselected_letter_to_copy(staff, sc
 
 
 @pytest.mark.variation
-@pytest.mark.parametrize("data", [{}, {"text": "Mine.", "file": b"Theirs."}], ids=["neither", "both"])
-def test_new_letter_requires_exactly_one_of_text_and_file(staff, scenario, data):
-    files = {"file": (io.BytesIO(data["file"]), "a.txt")} if data else {}
-    response = start(staff, scenario, **{**data, **files})
+def test_new_letter_requires_text_or_a_file(staff, scenario):
+    response = start(staff, scenario)
     assert (response.status_code, "Either paste your letter" in response.text) == (422, True)
 
 
 def test_imported_file_replaces_draft_only_when_saved(staff, scenario, imported_revision):
     before = read_texts(scenario)
-    damaged = edit(staff, scenario, file=(io.BytesIO(b"PK\3\4"), "a.docx"), **{"import": "yes"})
+    damaged = edit(staff, scenario, file=(io.BytesIO(b"PK\3\4"), "a.docx"), **{"import": "review"})
     assert (damaged.status_code, "damaged" in damaged.text) == (422, True)
     data = export_to_word(import_document(ENGLISH.replace("January", "March")))
-    preview = edit(staff, scenario, file=(io.BytesIO(data), "a.docx"), **{"import": "yes"})
+    preview = edit(staff, scenario, file=(io.BytesIO(data), "a.docx"), **{"import": "review"})
     assert read_texts(scenario) == before
     staff.post(f"/drafts/{scenario.letter_id}/edit", data=get_form_fields(preview.text))
     assert "<ins>March</ins>" in staff.get(f"/drafts/{scenario.letter_id}/review").text

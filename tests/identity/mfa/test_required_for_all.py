@@ -109,18 +109,11 @@ def test_administrator_toggles_second_factor_requirement_on_association_page(app
     seat = db.run(members.add_seat, make_system_actor(), person_id=person.id, member_id=None, roles=roles)
     staff = Browser(app)
     staff.client = client_for(app, person.id, seat.id)
-    text = staff.get("/association/edit")
-    assert "Staff and officers must always use" in staff.get("/settings/rules")
+    text = staff.get("/settings/rules")
+    assert "Staff and officers must always use" in text
     form_version = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
-    fields = {
-        "name_en": "Fictional Content Alliance",
-        "code": "FCA",
-        "contact": "a@alliance.example",
-        "language": "en",
-        "order_rule": "gojuon",
-    }
-    staff.post("/association/edit", **fields, shown=form_version, second_factor_for_all="y")
+    staff.post("/settings/rules", shown=form_version, second_factor_for_all="y")
     assert db.read(members.find_association, make_system_actor()).second_factor_for_all
-    form_version = staff.get("/association/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
-    staff.post("/association/edit", **fields, shown=form_version)
+    form_version = staff.get("/settings/rules").split('name="shown"')[1].split('value="')[1].split('"')[0]
+    staff.post("/settings/rules", shown=form_version)
     assert not db.read(members.find_association, make_system_actor()).second_factor_for_all

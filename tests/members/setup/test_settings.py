@@ -56,7 +56,7 @@ def test_each_settings_page_changes_only_its_own_settings(browser):
 
     save("/settings/rules", two_people="y")
     save("/settings/reminders", vote_reminders="2", reminders="")
-    save("/association/edit", section="details", code="NEW", contact="a@b.example", timezone="America/Lima")
+    save("/association/edit", code="NEW", contact="a@b.example", timezone="America/Lima")
     assert "Another user has changed the association" in browser.post("/settings/rules", 422, shown="0" * 64)
     settings = load_association().settings
     assert (settings["two_people"], settings["vote_reminders"]) == (True, [2])

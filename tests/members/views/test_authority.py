@@ -204,17 +204,10 @@ def test_sole_manager_hands_over_seat_on_page_and_is_signed_out(app, staff, comp
     assert ("次 花子", {Role.manager}) in [(user_seat.person_name, user_seat.roles) for user_seat in people]
 
 
-def test_association_page_enables_two_person_rule(staff):  # noqa: F811
-    text = staff.get("/association/edit")
+def test_rules_page_enables_two_person_rule(staff):  # noqa: F811
+    text = staff.get("/settings/rules")
     digest = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
-    fields = {
-        "name_en": "Fictional Content Alliance",
-        "code": "FCA",
-        "contact": "a@alliance.example",
-        "language": "en",
-        "order_rule": "gojuon",
-    }
-    staff.post("/association/edit", **fields, shown=digest, two_people="y")
+    staff.post("/settings/rules", shown=digest, two_people="y")
     assert db.read(lambda s, _a: members.get_association(s).settings["two_people"], system_actor(NOW)) is True
 
 

@@ -115,23 +115,14 @@ def test_member_import_page_previews_changes_before_applying_them(staff):
     assert "Columns that will not be imported: works" in text
     assert text.count(": works") == 1
     assert "No members found" in staff.get("/members")
-    table = text.split('name="table"')[1].split('value="')[1].split('"')[0]
-    assert staff.post("/members/import/confirm", page="/members/import", table=table) == "/members"
+    submit_preview(staff, text)
     assert "くも玩具株式会社" in staff.get("/members")
     assert "unchanged" in upload(CSV, 200)
     text = upload(CSV.replace(",JP,", ",FR,"), 200)
     assert "<del>JP</del> <ins>FR</ins>" in text
-    form = {
-        name: text.split(f'name="{name}"')[1].split('value="')[1].split('"')[0] for name in ("table", "shown")
-    }
-    staff.post("/members/import/confirm", page="/members/import", **form)
+    submit_preview(staff, text)
     assert "France" in staff.get("/members?sort=country")
-    assert (
-        staff.client.post(
-            "/members/import/confirm", data={"csrf_token": staff.token("/members/import"), "table": "***"}
-        ).status_code
-        == 404
-    )
+    staff.post("/members/import/confirm", 404, page="/members/import", table="***", reviewed="x")
 
 
 def preview_lines(staff, lines):
@@ -153,7 +144,6 @@ def submit_preview(staff, page, action=None, **changes):
     [
         ({"company-3": "left"}, "Has left", 2),
         ({"company-3": "update"}, "Stays a member", 3),
-        ({"company-3": [], "has_questions": []}, "Stays a member", 3),
     ],
 )
 def test_lapsed_member_leaves_only_through_the_choice_in_the_preview(staff, changes, result, count):
@@ -222,13 +212,6 @@ def test_import_shows_an_optional_question_that_a_choice_in_a_row_raised(staff):
 
 
 @pytest.mark.variation
-def test_import_form_without_questions_still_replaces_the_signer(staff):
-    submit_preview(staff, preview_lines(staff, OTTER))
-    submit_preview(staff, preview_lines(staff, OTTER.replace("ida@", "bo@")), has_questions=[])
-    assert list_contacts()[0][2] == "bo@otter.example"
-
-
-@pytest.mark.variation
 def test_import_needs_one_answer_for_each_status_and_none_if_first_or_unchanged(staff):
     active, lapsed = ["Active"] * 200, ["Lapsed", "Resigned", "Expired"] * 10 + ["Active"] * 170
     for statuses, questions, count in (
@@ -269,7 +252,7 @@ def test_member_import_column_mapping_can_be_changed_and_is_saved(staff):
     data = "Rights holder,contact_email\nÉtoile Films,\n".encode("cp1252")
 
     def send(status, previous="", path="/members/import", **fields):
-        hidden = re.findall(r'name="(table|shown|import-state)"[^>]*? value="([^"]*)"', previous)
+        hidden = re.findall(r'name="(table|reviewed|import-state)"[^>]*? value="([^"]*)"', previous)
         form = {name: html.unescape(value) for name, value in hidden} or {"file": (io.BytesIO(data), "m.csv")}
         response = staff.client.post(
             path, data={"csrf_token": staff.token("/members/import"), **form, **fields}
@@ -523,10 +506,10 @@ def test_administrator_edits_association_and_invites_staff(staff):
     def settings():
         return db.read(lambda s, _a: members.get_association(s).settings, system_actor(NOW))
 
-    assert settings()["members_get_addressee_edition"] is False
+    assert not settings().get("members_get_addressee_edition")
     assert "checked" not in staff.get("/settings/rules").partition("<main")[2].partition("</main>")[0]
-    digest = staff.get("/association/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
-    staff.post("/association/edit", **fields, shown=digest, addressee_edition="y")
+    digest = staff.get("/settings/rules").split('name="shown"')[1].split('value="')[1].split('"')[0]
+    staff.post("/settings/rules", shown=digest, addressee_edition="y")
     assert settings()["members_get_addressee_edition"] is True
     assert "checked" in staff.get("/settings/rules").partition("<main")[2].partition("</main>")[0]
     staff.post(

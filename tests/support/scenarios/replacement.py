@@ -84,7 +84,7 @@ class Replacement:
         answer = {"decision": "approve", "consents": CONSENTS, "shown": shown, "key": new_id()}
         return db.run(signoffs.submit_signoff, kana, round_id=view.id, **answer)
 
-    def fill(self, response, field="offered_seats", **entries):
+    def fill(self, response, field="email", **entries):
         self.page, self.entries = response, entries
         self.form = next(one for one in lxml.html.fromstring(response.text).forms if field in one.inputs)
 
@@ -99,8 +99,8 @@ class Replacement:
         if "table" in self.form.inputs:  # Only the import leaves anything to the worker.
             run_replacement_jobs(datetime.now(UTC))
 
-    def _open(self, path, **entries):
-        self.fill(self.client.get(path), name=RIN.name, email=RIN.email, **entries)
+    def _open(self, path, field="email", **entries):
+        self.fill(self.client.get(path), field, name=RIN.name, email=RIN.email, **entries)
 
     def _open_person(self, page, **entries):
         entry_id = get_person_entry_id(self.member_id, KANA.email)
@@ -120,20 +120,20 @@ class Replacement:
 
     def open_add_company(self):
         view = self.send(CompanyPerson("recht@delta.example", "Uta Roth"), "Delta GmbH")
-        self._open(f"/rounds/{view.id}", company=ACME, future_letters="y")
+        self._open(f"/rounds/{view.id}", "future_letters", company=ACME, future_letters="y")
         self.fill(self.post())
 
     def open_review(self):
         letter_id, signer = self.office.letter.id, Signer(ACME, RIN.name, RIN.email, self.member_id)
         db.run(sending.save_signers, self.staff, letter_id=letter_id, signers=[signer])
-        self.fill(self.client.get(f"/drafts/{letter_id}/review"), appoint=self.member_id, send="1")
+        self.fill(self.client.get(f"/drafts/{letter_id}/review"), "seen", appoint=self.member_id, send="1")
 
     def open_import(self):
         self.fill(self.client.get("/members/import"), "lines")
-        self.fill(self.post(lines=f"Company\tContact\tEmail\n{ACME}\t{RIN.name}\t{RIN.email}"))
+        self.fill(self.post(lines=f"Company\tContact\tEmail\n{ACME}\t{RIN.name}\t{RIN.email}"), "table")
         self.form.fields["change-people"] = "yes"
 
     def open_import_keeping_access(self):
         self.open_import()
         self.form.action = "/members/import"
-        self.fill(self.post(**{"person-2-1": "copied"}))
+        self.fill(self.post(**{"person-2-1": "copied"}), "table")
