@@ -8,7 +8,6 @@ import zipfile
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from flask import url_for
 
 from portal import db
 from portal.core.errors import Conflict
@@ -87,9 +86,8 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
                     texts[path] = texts.get(path, "") + read_text(response.mimetype, response.data)
 
         monkeypatch.setattr(crawl, "resolve_local_url", follow)
-        with app.test_request_context():
-            open_url = url_for("signoffs.open", letter_id=scenario.letter_id)
-        read(staff, open_url)
+        review = f"/drafts/{scenario.letter_id}/review"
+        read(staff, review)
         vote = f"/rounds/{scenario.open(deadline=now + timedelta(days=7)).id}"
         read(signer, f"{vote}/sign")
         read(staff, vote, crawls=True)
@@ -127,7 +125,7 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
 
         prose = {name: RANDOM_TOKEN.sub("", text) for name, text in texts.items()}
         assert {name: match[0] for name, text in prose.items() if (match := FORBIDDEN.search(text))} == {}
-        for path in (open_url, f"{vote}/sign", f"{vote}?details=1", f"/issues/{issue.id}"):
+        for path in (review, f"{vote}/sign", f"{vote}?details=1", f"/issues/{issue.id}"):
             assert all(line in texts[path] for line in ADDRESSEE["recipients"] + ADDRESSEE["cc"]), path
         certificate = texts[f"/issues/{issue.id}/certificate.pdf"].partition("\f")[0]
         assert label("internal", language) in certificate, "the first page is marked as internal too"

@@ -74,7 +74,9 @@ class Person:
         self.page.locator("main details:has([name=circulate]) > summary").click()
         self.clicks("Circulate for comments")
         self.sees("Draft circulated for comments.")
-        self.opens(f"{draft}/current")
+        self.opens(draft)
+        with self.page.expect_navigation():
+            self.page.locator("main table a[href^='/revisions/']").first.click()
 
     # --- Forms ---
 

@@ -48,7 +48,7 @@ def test_campaign_runs_over_http_from_setup_to_verified_letter(installation, wis
     campaign = start_campaign(staff)
     for signer in signers:
         submit_works(signer, campaign)
-    vote = open_vote(staff, publish_draft(staff, campaign))
+    vote = open_vote(staff, write_draft(staff, campaign))
     for signer in signers:
         wishes.choose(COMPANIES[signer.email][0], APPROVAL["naming"], APPROVAL["listing"])
         signer.follow_mail("/rounds/").submit_form(**APPROVAL, password=PASSWORD)
@@ -149,20 +149,17 @@ def submit_works(signer: User, campaign: str) -> None:
     assert "1 work submitted" in signer.text
 
 
-def publish_draft(staff: User, campaign: str) -> str:
-    """Compose the example letter with its exhibits, publish it, and return the draft's path."""
+def write_draft(staff: User, campaign: str) -> str:
+    """Compose the example letter with its exhibits, and return the draft's path."""
     brief = examples.load_example_brief("brief.toml", datetime.now(UTC).date())
     staff.open_page(f"{campaign}/letters/new").submit_form(text=brief)
     staff.follow_link("/exhibits/several")
     staff.submit_form(**{f"exhibit{n}-file": (io.BytesIO(b"%d" % n), f"{n}.txt") for n in range(1, 5)})
-    staff.open_page(staff.path.replace("/edit", "/publish"))
-    draft = staff.path.removesuffix("/publish")
-    staff.submit_form(note="First revision.")
-    return draft
+    return staff.path.removesuffix("/edit")
 
 
 def open_vote(staff: User, draft: str) -> str:
     deadline = f"{datetime.now(UTC) + timedelta(days=14):%Y-%m-%dT%H:%M}"
-    staff.open_page(f"{draft}/rounds/new").submit_form(deadline=deadline, check="1").submit_form(open="1")
+    staff.open_page(f"{draft}/review").submit_form(deadline=deadline, send="1")
     assert "Letter sent for signature." in staff.text
     return staff.path

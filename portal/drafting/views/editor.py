@@ -1,4 +1,4 @@
-"""Views for editing and publishing the working copy, with autosave and merging of concurrent edits."""
+"""Views for editing the working copy, with autosave and merging of concurrent edits."""
 
 from __future__ import annotations
 
@@ -9,15 +9,12 @@ from typing import Any, Final
 
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
-from flask_babel import lazy_gettext as _l
 from sqlalchemy.orm import Session
-from wtforms import TextAreaField
-from wtforms.validators import DataRequired, Length
 
 from portal import db
 from portal.campaigns.service import load_campaign
 from portal.core.actor import Actor
-from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
+from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
@@ -32,7 +29,6 @@ from portal.drafting.imports.reader import ImportedLetter, fit_to_model, read_te
 from portal.drafting.imports.service import list_import_notices, record_import, set_subject
 from portal.drafting.imports.spacing import join_recipient_lines
 from portal.drafting.prosemirror import sections_to_json
-from portal.drafting.readiness.service import check_working_copy
 from portal.drafting.service import LetterView
 from portal.drafting.text import merge, plain_text
 from portal.drafting.text.blocks import build_sections, list_entries
@@ -40,7 +36,6 @@ from portal.drafting.text.diff import diff_text
 from portal.drafting.text.document import Block, BlockKind, BodyImage
 from portal.drafting.text.edits import get_passage_source
 from portal.drafting.text.inline import escape_inline, to_plain_text
-from portal.drafting.text.redline import group_redline_rows
 from portal.drafting.text.validation import check_block_text
 from portal.drafting.views.base import bp
 from portal.drafting.views.docx import load_addressee, send_word_file
@@ -50,18 +45,11 @@ from portal.drafting.working_copy import StaleTextError, WorkingCopyText
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, is_polling_request
 from portal.web.form_recovery import capture_form
-from portal.web.forms import Form
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_localized_language_name
 from portal.web.responses import flash_and_redirect, flash_message, flash_problem
 
 _EXCERPT_LENGTH: Final = 40
-
-
-class PublishForm(Form):
-    """The note that accompanies a new revision."""
-
-    note = TextAreaField(_l("Changes and reasons"), validators=[Length(max=working_copy.MAX_NOTE)])
 
 
 @route(bp, "/drafts/<letter_id>/edit", Permission.text_edit, methods=("GET", "POST"))
@@ -138,8 +126,6 @@ def _continue_after_save(act: Actor, view: LetterView, form: Any) -> ResponseRet
     """Perform the submit button's action, after the form has been saved."""
     if "continue" in request.form:
         return redirect(get_continue_url(view), 303)
-    if "publish" in request.form:
-        return redirect(url_for("drafting.publish", letter_id=view.id), 303)
     if "languages" in request.form:
         _save_languages(act, view, form)
     return flash_and_redirect(msg("Draft saved."), "drafting.edit", letter_id=view.id)
@@ -384,56 +370,6 @@ def _quote_location(problem: FieldError, texts: Mapping[str, plain_text.ParsedTe
     plain = " ".join(to_plain_text(source).split())
     excerpt = plain if len(plain) <= _EXCERPT_LENGTH else plain[:_EXCERPT_LENGTH] + "…"
     return FieldError(msg("“%(text)s”", text=excerpt), problem.sentence)
-
-
-@route(bp, "/drafts/<letter_id>/publish", Permission.revision_publish, methods=("GET", "POST"))
-def publish(letter_id: str) -> ResponseReturnValue:
-    """Preview the changes and publish the working copy."""
-    act = current_actor()
-    view = db.read(service.get_letter, act, letter_id=letter_id)
-    if view.is_issued:
-        return _refuse_issued(view)
-    copy = db.read(working_copy.get_working_copy, act, letter_id=letter_id)
-    form, problems, conflict = PublishForm(), _find_publish_errors(letter_id), None
-    required = (
-        [DataRequired(_l("Describe what changed and why. Members will see this summary."))]
-        if view.revisions
-        else []
-    )
-    if form.validate_on_submit({"note": required}) and not problems:
-        try:
-            versions = {code: int(request.form.get(f"version_{code}", "0")) for code in view.languages}
-            revision = db.run(
-                working_copy.publish_revision,
-                act,
-                letter_id=letter_id,
-                versions=versions,
-                note=form.note.data or "",
-            )
-        except ValidationError as error:
-            problems = error.problems
-        except (Conflict, ValueError) as error:
-            conflict = error.sentence if isinstance(error, Conflict) else msg("Reload the page.")
-        else:
-            return flash_and_redirect(
-                msg("Revision published."), "drafting.revision", revision_id=revision.id
-            )
-    changes = None if problems else db.read(working_copy.compare_working_copy, act, letter_id=letter_id)
-    page = render_template(
-        "drafting/publish.html",
-        letter=view,
-        copy=copy,
-        form=form,
-        problems=problems,
-        changes={code: group_redline_rows(lines) for code, lines in (changes or {}).items()},
-        conflict=conflict,
-        warnings=[]
-        if problems
-        else [
-            item for item in db.read(check_working_copy, act, letter_id=letter_id) if item.standing != "good"
-        ],
-    )
-    return page, 409 if conflict else form.status_code
 
 
 # --- Images ---

@@ -99,8 +99,7 @@ def _submit(letter: LetterView, file: str, form: PdfLetterForm) -> ResponseRetur
     )
     if "continue" in request.form:
         return redirect(get_continue_url(letter), 303)
-    endpoint = "drafting.publish" if "publish" in request.form else "drafting.edit"
-    return flash_and_redirect(msg("Draft saved."), endpoint, letter_id=letter.id)
+    return flash_and_redirect(msg("Draft saved."), "drafting.edit", letter_id=letter.id)
 
 
 def _replace_file(letter: LetterView, form: PdfLetterForm, imported: ImportedLetter) -> ResponseReturnValue:

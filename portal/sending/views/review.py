@@ -236,11 +236,11 @@ def _redirect_to_errors(act: Actor, letter_id: str) -> ResponseReturnValue:
 
 def _read_rule(form: ReviewForm, letter_review: service.Review) -> RuleEditorState:
     """Return the rule of the chosen threshold, or of the rule builder. A supplement has no minimum."""
-    editor = read_rule_editor(form, letter_review.lines, supplement=False, entries=form.entries)
+    editor = read_rule_editor(form, letter_review.lines, entries=form.entries)
     if letter_review.letter.supplements:
         return RuleEditorState(editor.tree, parse_rule(NO_MINIMUM), complete=editor.complete)
     if form.threshold.data != CUSTOM_THRESHOLD:
-        tree = builder.build_preset_tree(form.threshold.data, ())
+        tree = builder.build_preset_tree(form.threshold.data)
         options = {"abstentions": form.abstentions.data, "reservations": form.reservations.data}
         rule = (
             parse_rule({"condition": RULE_PRESETS[form.threshold.data], **options})

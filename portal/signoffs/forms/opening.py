@@ -165,7 +165,6 @@ def read_rule_editor(
     form: RoundTermsForm,
     lines: tuple[RollLine, ...],
     *,
-    supplement: bool,
     entries: MultiDict[str, str] | None = None,
 ) -> RuleEditorState:
     """Apply the pressed button and return the editor's state. Edits to the tree suppress rule errors.
@@ -175,8 +174,7 @@ def read_rule_editor(
     categories = sorted({line.category for line in lines} - {""})
     form_data = (entries or request.form).to_dict(flat=False)
     tree = builder.parse_rule_form(form_data)
-    default = {"kind": "count", "at_least": 1} if supplement else RULE_PRESETS["two thirds"]
-    default_tree = builder.condition_to_tree(form.earlier_condition or default)
+    default_tree = builder.condition_to_tree(form.earlier_condition or RULE_PRESETS["two thirds"])
     editor = RuleEditorState(tree if tree and tree.is_group else default_tree)
     editor.complete = (request.method == "GET" and not entries) or form.validate()
     if action := request.form.get("do", ""):

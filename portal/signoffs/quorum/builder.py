@@ -23,7 +23,6 @@ from portal.signoffs.quorum.rules import (
     MAX_DEPTH,
     RULE_PRESETS,
     Json,
-    build_per_category_condition,
     parse_rule,
 )
 
@@ -97,10 +96,8 @@ def _to_node(condition: Json) -> RuleNode:
     return RuleNode(kind, {name: str(condition[name]) for name in CONDITION_DEFAULTS[kind]})
 
 
-def build_preset_tree(name: str, categories: Iterable[str]) -> RuleNode:
-    """Return the tree for "each category" or a name in `RULE_PRESETS`, defaulting to two thirds."""
-    if name == "each category":
-        return condition_to_tree(build_per_category_condition(categories))
+def build_preset_tree(name: str) -> RuleNode:
+    """Return the tree for a name in `RULE_PRESETS`, defaulting to two thirds."""
     return condition_to_tree(RULE_PRESETS.get(name, RULE_PRESETS["two thirds"]))
 
 

@@ -127,20 +127,6 @@ def _parse_rule_text(text: str) -> Json:
     )
 
 
-def build_per_category_condition(categories: Iterable[str]) -> dict[str, Any]:
-    """Return a condition that requires a simple majority and approvals from each of *categories*."""
-    return {
-        "kind": "all",
-        "of": [
-            RULE_PRESETS["simple majority"],
-            *(
-                {"kind": "category_at_least", "category": category, "at_least": 1}
-                for category in sorted(set(categories) - {""})
-            ),
-        ],
-    }
-
-
 def bind_members(rule: Json, ids: Mapping[str, str]) -> dict[str, Any]:
     """Return the parsed rule with its member keys (slugs or numbers) replaced by member ids.
 

@@ -163,10 +163,10 @@ def show_conflicting_claim(director: Director) -> None:
 def show_vote_opening(director: Director) -> None:
     """Show the pages from a letter's import to its checks. Uses a second letter, as the first has a vote."""
     letter = second_letter(director)
-    path = f"/drafts/{letter}/rounds/new"
+    path = f"/drafts/{letter}/review"
 
     def scene(walker: Walker) -> None:
-        for page in ("/letters/new", f"/drafts/{letter}/signers", f"/drafts/{letter}/review", path):
+        for page in ("/letters/new", f"/drafts/{letter}/signers", path):
             walker.visit(page)
         walker.page.goto(director.site.url + "/letters/new")
         walker.page.locator("[name=start][value=upload]").check()
@@ -176,7 +176,8 @@ def show_vote_opening(director: Director) -> None:
         walker.page.locator("details:has(.parts) > summary").click()
         assert walker.page.locator("[name=part_1]").input_value() == "date"
         walker.page.goto(director.site.url + path)
-        check_navigation(walker, walker.page.locator("main button[name=check]").click, f"{path} checked")
+        walker.page.locator("main details:has([name=customize]) > summary").first.click()
+        check_navigation(walker, walker.page.locator("main [name=customize]").click, f"{path} custom rule")
 
     director.run_as("sakura", scene)
 

@@ -48,12 +48,7 @@ def test_every_rule_round_trips_through_builder_form(rule):
 
 @pytest.mark.parametrize("name", ["two thirds", "simple majority", "unanimity"])
 def test_preset_tree_equals_named_rule(name):
-    assert tree_to_rule(build_preset_tree(name, ()), "against", "count") == parse_rule(name)
-
-
-def test_each_category_preset_has_one_condition_per_category():
-    rule = tree_to_rule(build_preset_tree("each category", ["music", "games", "music"]), "against", "count")
-    assert [condition.get("category") for condition in rule["condition"]["of"]] == [None, "games", "music"]
+    assert tree_to_rule(build_preset_tree(name), "against", "count") == parse_rule(name)
 
 
 def get_kinds(part):
@@ -61,7 +56,7 @@ def get_kinds(part):
 
 
 def test_rule_conditions_can_be_added_grouped_and_removed():
-    tree = build_preset_tree("two thirds", ())
+    tree = build_preset_tree("two thirds")
     tree = edit_rule_tree(tree, "add rule", "count")
     assert get_kinds(tree) == ("all", "share", "count")
     tree = edit_rule_tree(tree, "group rule.2")
@@ -82,16 +77,16 @@ def test_rule_conditions_can_be_added_grouped_and_removed():
            "group rule.1.1.1.1", "remove rule." + "9" * 400],
 )  # fmt: skip
 def test_invalid_builder_action_leaves_rule_unchanged(action):
-    tree = build_preset_tree("two thirds", ())
+    tree = build_preset_tree("two thirds")
     assert edit_rule_tree(tree, action, "count") == tree
 
 
 def test_builder_actions_cannot_exceed_maximum_rule_depth():
-    tree, path = build_preset_tree("two thirds", ()), "rule"
+    tree, path = build_preset_tree("two thirds"), "rule"
     for _ in range(9):
         tree, path = edit_rule_tree(tree, f"add {path}", "all"), f"{path}.1" if path != "rule" else "rule.2"
     tree_to_rule(tree, "against", "count")
-    grouped = build_preset_tree("two thirds", ())
+    grouped = build_preset_tree("two thirds")
     for path in ("rule.1", "rule.1.1", "rule.1.1.1", "rule.1.1.1.1"):
         grouped = edit_rule_tree(grouped, f"group {path}")
     assert tree_to_rule(grouped, "against", "count") == parse_rule("two thirds")
