@@ -94,11 +94,6 @@ class Review:
         return None if self.is_changed or (self.letter.supplements and self.new_signers) else self.open_round
 
     @property
-    def has_changed_exhibits(self) -> bool:
-        """Whether the exhibits differ from those in ``open_round``."""
-        return frame.CHANGE_MESSAGES["exhibits"] in self.changed_details
-
-    @property
     def changed_details(self) -> list[LazyMessage]:
         """How the recipients and exhibits differ from those in ``open_round``: reasons to send again."""
         keys = frame.list_changed_parts(self.open_round.frame, self.frame) if self.open_round else ()

@@ -3,7 +3,7 @@
 import pytest
 
 from portal import db
-from portal.letters.issuance.snapshot import build_round_record
+from portal.letters.issuance.snapshot import build_reviewed_record
 from portal.signoffs.rounds import freezing
 from tests.sending.link_visitor import JANE, Visitor
 from tests.sending.sent_rounds import list_rounds
@@ -31,7 +31,7 @@ def sign(visitor, **fields):
 def list_signatories(app, office):
     def build(session, act, round_id):
         frozen = freezing.preview_issuance(session, act, round_id=round_id)
-        return build_round_record(session, act, frozen, None, app.extensions["rensho-house"])[0]
+        return build_reviewed_record(session, act, frozen, app.extensions["rensho-house"])[0]
 
     return db.read(build, office.staff, list_rounds(office)[0].id)["signatories"]["named"]
 

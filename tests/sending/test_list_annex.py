@@ -10,7 +10,7 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.letters.issuance.snapshot import build_round_record
+from portal.letters.issuance.snapshot import build_reviewed_record
 from portal.letters.preflight.contents import count_contents
 from portal.letters.record.disclosure import find_disclosures
 from portal.signoffs.rounds import freezing
@@ -65,7 +65,7 @@ def answer(office, signer, title, confirm=True, minutes=0):
 def build_record(app, office, view):
     def build(session, act):
         frozen = freezing.preview_issuance(session, act, round_id=view.id)
-        return build_round_record(session, act, frozen, None, app.extensions["rensho-house"])
+        return build_reviewed_record(session, act, frozen, app.extensions["rensho-house"])[:2]
 
     return db.read(build, office.staff)
 

@@ -9,7 +9,7 @@ from portal import db
 from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.core.errors import ValidationError
 from portal.core.permissions import Role
-from portal.letters.issuance.snapshot import build_round_record
+from portal.letters.issuance.snapshot import build_reviewed_record
 from portal.letters.issuance.vote_summary import summarize_answer
 from portal.members.service import EvidenceUpload
 from portal.sending.sign_on.review import accept_requests
@@ -37,7 +37,7 @@ DECLARED = "Ada Quill / President (declared by Jane Smith, not verified)"
 def build_record(app, office):
     def build(session, act, round_id):
         frozen = freezing.preview_issuance(session, act, round_id=round_id)
-        return build_round_record(session, act, frozen, None, app.extensions["rensho-house"])[0]
+        return build_reviewed_record(session, act, frozen, app.extensions["rensho-house"])[0]
 
     return db.read(build, office.staff, office.column("SELECT id FROM round ORDER BY number")[-1])
 

@@ -13,7 +13,7 @@ from portal.drafting.prosemirror import EditorMode, json_to_source, source_to_js
 from portal.drafting.text.document import document_from_json
 from portal.drafting.text.edits import apply_changes
 from portal.drafting.text.plain_text import parse_document, parse_source
-from portal.letters.issuance.snapshot import build_round_record
+from portal.letters.issuance.snapshot import build_reviewed_record
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.signoffs.corrections.classifier import find_flagged_changes
 from portal.signoffs.rounds import freezing
@@ -41,7 +41,7 @@ def test_unprinted_subject_is_part_of_what_is_signed(app, office, user, visit): 
 
     def build(session, act):
         frozen = freezing.preview_issuance(session, act, round_id=round_.id)
-        return build_round_record(session, act, frozen, None, app.extensions["rensho-house"])[0]
+        return build_reviewed_record(session, act, frozen, app.extensions["rensho-house"])[0]
 
     record = db.read(build, office.staff)
     assert record["subject_style"] == {"en": "unprinted"}

@@ -102,7 +102,7 @@ class Campaign:
     def build_record(self):
         def build(session, act):
             frozen = freezing.preview_issuance(session, act, round_id=self.scenario.round.id)
-            return snapshot.build_round_record(session, act, frozen, None, self.installation)
+            return snapshot.build_reviewed_record(session, act, frozen, self.installation)[:2]
 
         return db.read(build, self.staff)
 

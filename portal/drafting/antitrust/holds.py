@@ -175,11 +175,6 @@ def list_holds(session: Session, act: Actor, *, campaign_id: str) -> tuple[HoldV
     return tuple(sorted((_to_hold_view(row) for row in rows), key=lambda view: view.decision is not None))
 
 
-def list_pending_holds(session: Session, act: Actor, *, campaign_id: str) -> tuple[HoldView, ...]:
-    """Return a campaign's pending holds, oldest first."""
-    return tuple(view for view in list_holds(session, act, campaign_id=campaign_id) if view.decision is None)
-
-
 def select_pending_count(campaign_id: str) -> sa.Select[int]:
     """Build a query that counts a campaign's pending holds. No access check."""
     return sa.select(sa.func.count()).where(

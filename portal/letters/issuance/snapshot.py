@@ -12,7 +12,6 @@ from sqlalchemy.orm import Session
 from portal.campaigns.service import list_participants
 from portal.campaigns.signing_rounds import list_staying_exhibits
 from portal.core.actor import Actor
-from portal.core.errors import Conflict
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.drafting.composition.brief import Publication
 from portal.evidence.offers import describe_accepted_offers, list_offered_titles
@@ -23,10 +22,9 @@ from portal.letters.issuance.vote_summary import build_vote_summary
 from portal.letters.issuance.withheld_titles import find_withheld_titles
 from portal.letters.models import Issue
 from portal.letters.preflight import publication
-from portal.letters.preflight.findings import Finding, reject_blocking
+from portal.letters.preflight.findings import Finding
 from portal.letters.record import editions
 from portal.letters.record import schema as records
-from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.editions import omit_hidden_creators
 from portal.letters.record.omissions import add_omissions
 from portal.letters.record.presentation import describe_presentation
@@ -47,21 +45,6 @@ from portal.signoffs.schedule.snapshots import build_round_schedule, list_remove
 from portal.signoffs.supporters import Supporter, list_supporters
 from portal.works.fields.printing import get_printed_kind, list_printed_identifiers
 from portal.works.service import get_latest_submissions_for, load_submitted_titles
-
-
-def build_round_record(
-    session: Session, act: Actor, frozen: IssuanceSnapshot, reference: str | None, house: Installation
-) -> tuple[dict[str, Any], list[records.ScheduledWork]]:
-    """Return the full record of a frozen round and its works. Without a reference, build a draft.
-
-    No passage is kept, so raise `Conflict` if the text has one that must be. Drafts are exempt, because not
-    every member may have answered yet.
-    """
-    full, works, findings = build_reviewed_record(session, act, frozen, house)
-    if reference is None:
-        return full, works
-    reject_blocking(findings)
-    return add_reference(full, reference, house), works
 
 
 def build_reviewed_record(
@@ -478,13 +461,6 @@ def complete_delivery(delivery: Mapping[str, str], languages: tuple[str, ...]) -
     if not delivery:
         return {}
     return {**{language: get_localized_text(delivery, language) for language in languages}, **delivery}
-
-
-def reject_hidden_names(full: Mapping[str, Any], works: Sequence[records.ScheduledWork] = ()) -> None:
-    """Raise `Conflict` if the text names a company, or one of *works*, that an edition must not show."""
-    for disclosure in find_disclosures(full, works):
-        if disclosure.effect is Effect.blocks:
-            raise Conflict(disclosure.message)
 
 
 def serialize_scheduled_work(work: records.ScheduledWork) -> dict[str, Any]:

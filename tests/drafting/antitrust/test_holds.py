@@ -46,11 +46,13 @@ def test_flagged_text_is_held_until_counsel_clears_it(scenario):
     assert [text for text, is_flagged in hold.pieces if is_flagged] == ["none of us will license"]
     assert "".join(text for text, _ in hold.pieces) == FLAGGED_TEXT
     assert hold_if_flagged(scenario) is not None
-    assert db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id) == (hold,)
+    assert db.read(holds.list_holds, scenario.staff, campaign_id=scenario.campaign_id) == (hold,)
     decided = decide(scenario, hold)
     assert (decided.decision, decided.reason, decided.decided_at) == ("cleared", "It reports a fact.", AT)
     assert hold_if_flagged(scenario) is None
-    assert db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id) == ()
+    assert all(
+        hold.decision for hold in db.read(holds.list_holds, scenario.staff, campaign_id=scenario.campaign_id)
+    )
     assert "drafting:wording:cleared" in list_log_kinds()
 
 
@@ -69,7 +71,9 @@ def test_rejected_text_stays_held_until_counsel_reverses_decision(scenario):
     hold = hold_if_flagged(scenario)
     decide(scenario, hold, clear=False, reason="A joint refusal.")
     assert hold_if_flagged(scenario).decision == "refused"
-    assert db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id) == ()
+    assert all(
+        hold.decision for hold in db.read(holds.list_holds, scenario.staff, campaign_id=scenario.campaign_id)
+    )
     decide(scenario, hold)
     assert hold_if_flagged(scenario) is None
 
@@ -91,7 +95,7 @@ def test_hold_decision_requires_counsel_role_and_reason(scenario):
     with pytest.raises(NotFound):
         db.run(holds.decide_hold, scenario.staff, hold_id="0" * 32, clear=True, reason="So.")
     with pytest.raises(Forbidden):
-        db.read(holds.list_pending_holds, make_actor(Role.signatory, at=AT), campaign_id=scenario.campaign_id)
+        db.read(holds.list_holds, make_actor(Role.signatory, at=AT), campaign_id=scenario.campaign_id)
     assert hold_if_flagged(scenario) is not None
 
 

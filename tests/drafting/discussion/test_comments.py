@@ -256,7 +256,7 @@ def test_flagged_comment_is_hidden_from_members_until_counsel_clears_it(scenario
         [text],
     )
     assert list_visible_texts(scenario, get_signatory(scenario, 1)) == []
-    (hold,) = db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id)
+    (hold,) = db.read(holds.list_holds, scenario.staff, campaign_id=scenario.campaign_id)
 
     def decide(clear):
         db.run(holds.decide_hold, scenario.staff, hold_id=hold.id, clear=clear, reason="It is a price.")
@@ -297,5 +297,7 @@ def test_private_thread_is_not_held_for_counsel(scenario):
         text=text,
         audience=Audience.participants,
     )
-    assert db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id) == ()
+    assert all(
+        hold.decision for hold in db.read(holds.list_holds, scenario.staff, campaign_id=scenario.campaign_id)
+    )
     assert list_visible_texts(scenario, get_signatory(scenario)) == [text, text]

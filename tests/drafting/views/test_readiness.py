@@ -68,7 +68,7 @@ def test_text_sent_to_counsel_blocks_publishing_until_cleared(app: Flask, scenar
     assert "1 item is awaiting competition law review." in html
     assert "It is awaiting review" in html
     assert "Request legal review" not in html, "review was already requested"
-    (hold,) = db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id)
+    (hold,) = db.read(holds.list_holds, scenario.staff, campaign_id=scenario.campaign_id)
     holds_html = staff.get(f"/campaigns/{scenario.campaign_id}/wording").text
     assert "<mark>None of the Members will license</mark>" in holds_html
     assert "item is awaiting competition law review" in staff.get("/").text
@@ -84,7 +84,7 @@ def test_officer_and_member_cannot_open_counsel_review_pages(app: Flask, scenari
         scenario, "The Members do not oppose", "None of the Members will license. The Members do not oppose"
     )
     ask_counsel(client_of(app, scenario.staff), scenario)
-    (hold,) = db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id)
+    (hold,) = db.read(holds.list_holds, scenario.staff, campaign_id=scenario.campaign_id)
     officer = client_of(app, scenario.officers[0])
     assert officer.get(f"/wording/{hold.id}").status_code == 403
     member_client = client_of(app, scenario.signatories[scenario.member_ids[0]])

@@ -75,10 +75,7 @@ def test_issued_record_ignores_campaign_changes_made_after_vote_opened(scenario,
     installation = open_test_installation(tmp_path / "installation")
     frozen = scenario.freeze()
     assert frozen.frame_digest == digest_frame(frozen.frame) == opened.frame_digest
-    record, _ = db.read(
-        lambda session, act: snapshot.build_round_record(session, act, frozen, "FCA-2026-0001", installation),
-        scenario.staff,
-    )
+    record = db.read(snapshot.build_reviewed_record, scenario.staff, frozen, installation)[0]
     assert record["addressee"]["names"]["en"] == "Example Motion Labs, Inc."
     assert record["order"]["rule"] == "gojuon"
     titles = [exhibit["title"]["en"] for exhibit in record["exhibits"]]

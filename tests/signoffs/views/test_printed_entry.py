@@ -73,7 +73,7 @@ def preview_edition(site, round_id, edition):
         frozen = replace(
             frozen, signoffs=tuple(replace(signoff, submission_id=None) for signoff in frozen.signoffs)
         )
-        return snapshot.build_round_record(session, act, frozen, None, get_installation(site))[0]
+        return snapshot.build_reviewed_record(session, act, frozen, get_installation(site))[0]
 
     return project_record(db.read(build, site.scenario.staff), EditionKind(edition), [])
 

@@ -6,7 +6,7 @@ import pytest
 
 from portal import db
 from portal.jobs.registry import JobRegistry, Lane
-from portal.letters.issuance.snapshot import build_round_record
+from portal.letters.issuance.snapshot import build_reviewed_record
 from portal.signoffs import jobs
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.freezing import preview_issuance
@@ -48,9 +48,9 @@ def draft(tmp_path, scenario):
     installation = open_test_installation(tmp_path / "installation")
 
     def build(session, act):
-        return build_round_record(
-            session, act, preview_issuance(session, act, round_id=scenario.round.id), None, installation
-        )
+        return build_reviewed_record(
+            session, act, preview_issuance(session, act, round_id=scenario.round.id), installation
+        )[:2]
 
     return lambda: db.read(build, scenario.staff)
 
