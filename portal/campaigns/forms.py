@@ -233,12 +233,6 @@ class InviteForm(Form):
     )
 
 
-class BulkInviteForm(Form):
-    """Selection of the campaign to invite already selected members to."""
-
-    campaign = SelectField(_l("Letter"), validators=[DataRequired()])
-
-
 class InvitationResponseForm(Form):
     """A member's response to an invitation."""
 

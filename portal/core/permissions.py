@@ -99,7 +99,6 @@ class Permission(StrEnum):
     text_edit = "drafting:text:edit"
     revision_read = "drafting:revision:read"
     revision_publish = "drafting:revision:publish"
-    reading_confirm = "drafting:reading:confirm"
     comment_read = "drafting:comment:read"
     comment_write = "drafting:comment:write"
     comment_moderate = "drafting:comment:moderate"
@@ -156,7 +155,6 @@ class Permission(StrEnum):
     # dashboard
     desk_open = "desk:home:open"
     board_read = "desk:board:read"
-    steps_read = "desk:steps:read"
     search_use = "desk:search:use"
 
 
@@ -246,7 +244,6 @@ POLICY: dict[Permission, PermissionRule] = {
     Permission.text_edit: PermissionRule(_CASE_STAFF | {Role.counsel}),
     Permission.revision_read: PermissionRule(_EVERYONE),
     Permission.revision_publish: PermissionRule(_CASE_STAFF),
-    Permission.reading_confirm: PermissionRule(MEMBER_ROLES),
     Permission.comment_read: PermissionRule(_EVERYONE),
     Permission.comment_write: PermissionRule(
         frozenset({Role.contributor, Role.signatory, Role.manager, Role.counsel}) | _CASE_STAFF
@@ -311,7 +308,6 @@ POLICY: dict[Permission, PermissionRule] = {
     # dashboard
     Permission.desk_open: PermissionRule(_EVERYONE),
     Permission.board_read: PermissionRule(STAFF_ROLES),
-    Permission.steps_read: PermissionRule(MEMBER_ROLES),
     Permission.search_use: PermissionRule(_EVERYONE),
 }
 

@@ -1,4 +1,4 @@
-"""Record and query who has confirmed reading a revision."""
+"""Query the confirmations of reading a revision that earlier releases stored."""
 
 from __future__ import annotations
 
@@ -8,28 +8,8 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.audit import log
-from portal.core.actor import Actor, require_permission
-from portal.core.errors import NotFound
-from portal.core.permissions import Permission
+from portal.core.actor import Actor
 from portal.drafting.models import ReadConfirmation, Revision
-from portal.drafting.service import get_revision
-
-
-def confirm_read(session: Session, act: Actor, *, revision_id: str) -> None:
-    """Record that the actor has read the revision on behalf of their member. Idempotent."""
-    require_permission(act, Permission.reading_confirm)
-    revision = get_revision(session, act, revision_id=revision_id)
-    if act.member_id is None or act.person_id is None:
-        raise NotFound
-    inserted = session.execute(
-        db.dialect_insert(session, ReadConfirmation)
-        .values(revision_id=revision.id, member_id=act.member_id, person_id=act.person_id, at=act.at)
-        .on_conflict_do_nothing()
-        .returning(ReadConfirmation.at)
-    ).first()
-    if inserted is not None:
-        log.append(session, act, "drafting:revision:read", revision.id, {"digest": revision.digest})
 
 
 def select_read_time(revision_id: str, member_id: sa.ColumnElement[str]) -> sa.ScalarSelect[datetime]:

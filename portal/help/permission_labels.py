@@ -88,7 +88,6 @@ PERMISSION_LABELS: Final[Mapping[Permission, LazyMessage]] = {
     Permission.text_edit: msg("Edit drafts"),
     Permission.revision_read: msg("Read revisions"),
     Permission.revision_publish: msg("Publish revisions"),
-    Permission.reading_confirm: msg("Mark revisions as read"),
     Permission.comment_read: msg("Read comments on drafts"),
     Permission.comment_write: msg("Comment on drafts and propose changes"),
     Permission.comment_moderate: msg("Choose whether members can see a comment"),
@@ -143,7 +142,6 @@ PERMISSION_LABELS: Final[Mapping[Permission, LazyMessage]] = {
     Permission.calendar_subscribe: msg("Subscribe to the deadline calendar"),
     Permission.desk_open: msg("View the home page"),
     Permission.board_read: msg("View letters’ status and statistics"),
-    Permission.steps_read: msg("View the company’s tasks"),
     Permission.search_use: msg("Search the portal"),
 }
 

@@ -1,7 +1,5 @@
 """The "Collect works lists" setting, further recipients and cc."""
 
-import re
-
 import pytest
 
 from portal import db
@@ -60,28 +58,23 @@ def test_collects_works_setting_is_locked_by_started_list_or_open_vote(database)
 
 
 @pytest.mark.variation
-def test_form_and_api_keep_campaign_fields_that_older_clients_omit(tmp_path, sqlite_database):
+def test_settings_page_saves_recipients_and_api_keeps_omitted_fields(tmp_path, sqlite_database):
     with small_app(tmp_path, sqlite_database) as app:
         act = create_actors().staff
         staff = client_with_new_seat(app, act)
         fields = {"title_en": "Duty", "addressee_ja": "経済産業省", "order_rule": "gojuon"}
 
-        def post(path, **extra):
-            campaign_id = submit(staff, path, **fields, **extra).location.split("/")[2]
-            return db.read(service.get_campaign, act, campaign_id)
+        values = campaigns_api.CampaignEntry(**DETAILS).values()
+        campaign = db.run(service.create_campaign, act, **values)
+        assert campaign.collects_works
 
-        assert (
-            "checked"
-            not in re.search(r'<input[^>]*name="collects_works"[^>]*>', staff.get("/campaigns/new").text)[0]
-        )
-        assert post("/campaigns/new").collects_works
-        assert post("/campaigns/new", has_options="1", collects_works="y").collects_works
-        campaign = post("/campaigns/new", has_options="1", recipients=" A \r\n\r\nB", cc="C")
+        def post(**extra):
+            assert submit(staff, f"/campaigns/{campaign.id}/edit", **fields, **extra).status_code == 303
+            return db.read(service.get_campaign, act, campaign.id)
+
+        campaign = post(recipients=" A \r\n\r\nB", cc="C")
         assert not campaign.collects_works
         assert service.get_recipient_lists(campaign.addressee) == {"recipients": ["A", "B"], "cc": ["C"]}
-        assert post(f"/campaigns/{campaign.id}/edit") == campaign
-        values = campaigns_api.CampaignEntry(**DETAILS).values()
-        assert db.run(service.create_campaign, act, **values).collects_works
         db.run(service.update_campaign, act, campaign_id=campaign.id, **values)
         stored = db.read(campaigns_api.get_campaign, act, campaign.id)
         assert (stored.collects_works, stored.addressee.recipients, stored.addressee.cc) == (
@@ -89,7 +82,7 @@ def test_form_and_api_keep_campaign_fields_that_older_clients_omit(tmp_path, sql
             ["A", "B"],
             ["C"],
         )
-        assert "cc" not in post(f"/campaigns/{campaign.id}/edit", cc="").addressee
+        assert "cc" not in post(cc="").addressee
 
 
 def test_unprintable_or_oversized_recipient_lists_are_rejected(sqlite_database):

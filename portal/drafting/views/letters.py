@@ -17,7 +17,7 @@ from portal.core.actor import Actor
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.drafting import read_confirmations, service
+from portal.drafting import service
 from portal.drafting.composition.brief import FORMAT, brief_from_toml
 from portal.drafting.discussion.proposal_queries import count_open_by_passage
 from portal.drafting.docx.inside_address import format_inside_address
@@ -82,16 +82,6 @@ def revision(revision_id: str) -> ResponseReturnValue:
         codes=order_languages(view.document.languages, current_language()),
         open_counts=db.read(count_open_by_passage, act, revision_id=revision_id),
     )
-
-
-@route(bp, "/revisions/<revision_id>/read", Permission.reading_confirm, methods=("POST",))
-def read(revision_id: str) -> ResponseReturnValue:
-    """Confirm that the user has read the revision."""
-    act = current_actor()
-    db.run(read_confirmations.confirm_read, act, revision_id=revision_id)
-    view = db.read(service.get_revision, act, revision_id=revision_id)
-    campaign_id = db.read(service.get_letter, act, letter_id=view.letter_id).campaign_id
-    return flash_and_redirect(msg("Revision marked as read."), "desk.campaign", campaign_id=campaign_id)
 
 
 def send_image(file: str) -> Response:

@@ -154,16 +154,6 @@ class InviteForm(StepUpForm):
         return {key: text for key, text in (("ja", self.title_ja.data), ("en", self.title_en.data)) if text}
 
 
-class InviteManyForm(StepUpForm):
-    """Bulk invitations, one person per line, pasted or uploaded."""
-
-    permission = Permission.invitation_send
-    lines = TextAreaField(_l("Invitees, one per line"), [Length(max=1_000_000)])
-    file = FileField(_l("Or upload a file (CSV, XLSX)"), render_kw={"accept": TABLE_FILE_TYPES})
-    roles = CheckboxesField(_l("Default roles"))
-    language = SelectField(_l("Email language"), choices=list(LANGUAGE_NAMES.items()))
-
-
 class SeatForm(StepUpForm):
     """A seat's roles and title."""
 

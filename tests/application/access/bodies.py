@@ -284,16 +284,6 @@ def _work_row(world: World) -> Body:
     return {"version": _version(world), "title": "新しい作品", "kind": "tv", "consent": ""}
 
 
-def _invite_many(_world: World) -> Body:
-    """Build a confirmed bulk invitation, with the digest of its preview."""
-    text = "company-own, one@company.example, 一ノ瀬 光"
-    lines, _problems = members.read_invitation_lines(text)
-    plan = _read(members.plan_invitations, lines=lines, roles=[Role.viewer], language="ja")
-    return {
-        "lines": text, "roles": Role.viewer.value, "language": "ja", "confirm": "yes", "shown": plan.digest
-    }  # fmt: skip
-
-
 def _merge(world: World) -> Body:
     """Build the form that merges an unused company into the persona's own."""
     kept_id, twin_id = world.things["own"]["member_id"], world.things["own"]["twin_id"]
@@ -325,10 +315,8 @@ BODIES: Mapping[str, BodySource] = {
     "v1.access_token": {}, "v1.verify": {},
     "api.webhooks": {"url": "https://hooks.example/other", "kinds": ""},
     "campaigns.answer": {"answer": "join"},
-    "campaigns.ask": lambda world: {"member": world.things["elsewhere"]["member_id"], "campaign": world.things["own"]["campaign_id"]},
     "campaigns.edit": _CAMPAIGN,
     "campaigns.invite": lambda world: {"members": world.things["elsewhere"]["member_id"]},
-    "campaigns.new": _CAMPAIGN,
     "campaigns.stage": {"stage": "letter"},
     "correspondence.answer": {"answer": "Thank you."},
     "notifications.repeat": {},
@@ -346,7 +334,7 @@ BODIES: Mapping[str, BodySource] = {
     "correspondence.keep_omitted": {},
     "correspondence.link_demand": {"number": "1", "repeats": ""},
     "correspondence.forward": {},
-    "correspondence.cancel_embargo": {}, "correspondence.case_file": {}, "correspondence.joining": {},
+    "correspondence.cancel_embargo": {}, "correspondence.case_file": {},
     "correspondence.follow_up": {"deadline": _SOON[:10]},
     "correspondence.mandate": {"do": "give"},
     "correspondence.opinion": lambda world: {
@@ -387,7 +375,6 @@ BODIES: Mapping[str, BodySource] = {
     "drafting.new": lambda _world: {"text": examples.load_example_brief("brief.toml", datetime.now(UTC).date())},
     "drafting.upload_image": lambda _world: {"image": (io.BytesIO(make_image()), "chart.png")},
     "drafting.paste": {"html": "<p>Pasted text.</p>"},
-    "drafting.read": {},
     "drafting.take_word": {"file": "0" * 64, "audience": "staff", "do": "discard"},
     "drafting.word": lambda world: {"file": (io.BytesIO(_revision_docx(world)), "letter.docx")},
     "errands.seen": {}, "errands.stop": {},
@@ -452,7 +439,6 @@ BODIES: Mapping[str, BodySource] = {
     "members.invite": {**_INVITED, "roles": Role.viewer.value},
     "members.invite_contacts": {}, "members.decide_name": {"do": "dismiss"},
     "members.former": {}, "members.leave": {},
-    "members.invite_many": _invite_many,
     "members.invite_staff": {**_INVITED, "roles": Role.auditor.value},
     "members.new": _MEMBER,
     "members.resend": {}, "members.revoke": {}, "members.invite_named": {}, "members.set_aside": {},
@@ -518,8 +504,6 @@ BODIES: Mapping[str, BodySource] = {
         "file": _file("Title,Author\nHarbour Lights,Ann Reed\n", "list.csv"),
         "name": "Index", "source": "lists.example", "published_on": "2026-01-05",
     },
-    "works.accept": lambda world: {"submission": world.things["own"]["submission_id"]},
-    "works.accept_several": lambda world: {"submission": world.things["own"]["submission_id"]},
     "works.confirm": lambda world: {"do": "replace", "shown": _upload_id(world)},
     "works.decide_double": lambda world: {"first": "1", "second": "3", "version": _version(world), "do": "two"},
     "works.delete_row": lambda world: {"version": _version(world)},

@@ -21,8 +21,8 @@ from portal.core.permissions import Role
 from portal.correspondence import service as correspondence
 from portal.correspondence.escalation import mandates
 from portal.correspondence.service import Assessment, Attachment, DeliveryChannel
-from portal.drafting import read_confirmations, visibility, working_copy
 from portal.drafting import service as drafting
+from portal.drafting import visibility, working_copy
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
 from portal.drafting.discussion import comments, policy, proposals
@@ -43,6 +43,7 @@ from portal.signoffs.offline.validation import OfflineAnswerSource
 from portal.signoffs.requests import service as requests
 from portal.tasks import service as tasks
 from portal.works import service as works
+from tests.support.read_confirmations import store_read_confirmation
 from tests.support.scenarios.corrections import load_texts, propose_texts
 
 WORKS = (
@@ -263,7 +264,7 @@ def _open(staff: Actor, letter_id: str) -> signoffs.RoundView:
 
 def _sign(actor: Actor, round_id: str, decision: str, **options: Any) -> signoffs.ReceiptView:
     ballot = db.read(signoffs.get_ballot, actor, round_id=round_id)
-    db.run(read_confirmations.confirm_read, actor, revision_id=ballot.round.revision_id)
+    store_read_confirmation(actor, ballot.round.revision_id)
     return db.run(
         signoffs.submit_signoff,
         actor,

@@ -59,7 +59,6 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
     "correspondence.fail": {"delivery_id": "dispatched_id"},
     "correspondence.proof": {"delivery_id": "confirmed_id"},
     "correspondence.cancel_embargo": {"issue_id": "sealed_issue_id"},
-    "correspondence.joining": {"issue_id": "sealed_issue_id"},
     "correspondence.publication": {"issue_id": "sealed_issue_id"},
     "desk.erase": {"person_id": "seatless_person_id"},
     "desk.export_figures": {"name": "figure"},
