@@ -201,7 +201,6 @@ def publish_revision(
     letter_id: str,
     versions: Mapping[str, int],
     note: str,
-    kind: RevisionKind = RevisionKind.material,
     notify: bool = True,
     notify_signers: bool = True,
     requires_note: bool = True,
@@ -237,7 +236,7 @@ def publish_revision(
         raise Conflict(msg("Nothing has changed since revision %(n)s.", n=view.latest.number))
     holds.require_cleared_text(session, letter_id, document)
     require_shareable(session, view.campaign_id, "note", note, act=act)
-    revision = add_revision(session, act, view, document, note=note, kind=kind)
+    revision = add_revision(session, act, view, document, note=note, kind=RevisionKind.material)
     if notify:
         emails.notify_revision_published(
             session,

@@ -196,8 +196,6 @@ class MemberBallot:
     stands: SignoffView | None
     tally: Tally | None
     names: tuple[Mapping[str, str], ...]
-    signed_before: str | None
-    """The id of the last revision that the member approved in an earlier round on the letter."""
     asked_anew: bool = False
     """Whether a correction has made the member's approval stale."""
     has_unsigned_list: bool = False
@@ -287,9 +285,6 @@ def _build_ballot(session: Session, act: Actor, view: RoundView) -> MemberBallot
         if view.visibility is Visibility.nothing
         else signoff_tally.get_tally(session, round_id, at),
         names=tuple(names),
-        signed_before=answer_history.find_last_approved_revision(
-            session, view.letter_id, entry.member_id, view.number
-        ),
     )
 
 
@@ -304,7 +299,6 @@ def _build_own_ballot(
         current,
         tally=None,
         names=(),
-        signed_before=None,
         asked_anew=current is not None and _is_stale(session, act, view, current),
         has_unsigned_list=view.accepts_answers(act.at)
         and bool(find_unsigned_lists(session, view, history[-1:])),

@@ -31,7 +31,7 @@ from tests.sending.review_page import site  # noqa: F401  # a fixture
 from tests.sending.secretary import Secretary
 from tests.support.pdf_files import make_covered_pdf, make_pdf
 from tests.support.scenarios.corrections import change_recipient
-from tests.support.scenarios.finished_pdf import get_versions, publish_pdf, upload_pdf
+from tests.support.scenarios.finished_pdf import publish_pdf, upload_pdf
 from tests.support.scenarios.office import LETTER
 
 
@@ -248,9 +248,16 @@ def test_new_file_with_same_text_is_material_and_can_be_discarded(office, files,
     edit = db.read(edits.find_edit, staff, letter_id=letter_id)
     assert edit.is_material
     assert "The file was replaced." in user.client.get(f"/drafts/{letter_id}/edited?as=correction").text
-    arguments = {"letter_id": letter_id, "versions": get_versions(staff, letter_id), "note": "Typo."}
+    letter = db.read(drafting.get_letter, staff, letter_id=letter_id)
     with pytest.raises(Conflict, match="finished PDF"):
-        db.run(working_copy.publish_revision, staff, kind=RevisionKind.editorial, **arguments)
+        db.run(
+            drafting.add_revision,
+            staff,
+            letter,
+            load_draft(office),
+            note="Typo.",
+            kind=RevisionKind.editorial,
+        )
     shown = db.read(edits.get_unapplied_changes, staff, view=edit.round).edit_digest
     db.run(edits.discard_edit, staff, letter_id=letter_id, shown=shown)
     assert load_draft(office) == sent

@@ -47,15 +47,9 @@ def list_round_signoffs(session: Session, view: RoundView, member_id: str) -> tu
     return tally.to_signoff_views(session, (row for row in reversed(rows) if row.round_id == view.id))
 
 
-def find_last_approved_revision(
-    session: Session, letter_id: str, member_id: str, round_number: int | None = None
-) -> str | None:
-    """Return the id of the last revision that the member approved, before *round_number* if given."""
-    rows = [
-        row
-        for row in _query_case_signoffs(session, letter_id, member_id)
-        if row.letter_id == letter_id and (round_number is None or row.round_number < round_number)
-    ]
+def find_last_approved_revision(session: Session, letter_id: str, member_id: str) -> str | None:
+    """Return the id of the last revision that the member approved."""
+    rows = [row for row in _query_case_signoffs(session, letter_id, member_id) if row.letter_id == letter_id]
     voided = {row.act["voided"]["id"] for row in rows if "voided" in row.act}
     approval = next((row for row in rows if row.decision in APPROVALS and row.id not in voided), None)
     if approval is None:

@@ -135,10 +135,6 @@ def test_new_revision_cancels_open_vote(scenario):
     assert not db.read(
         lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at), scenario.staff
     )
-    ballot = db.read(
-        signoffs.get_ballot, scenario.signatories[scenario.member_ids[0]], round_id=scenario.round.id
-    )
-    assert ballot.signed_before is not None  # the page shows what changed since then
 
 
 def test_new_revision_after_countersigning_blocks_issue(scenario):
