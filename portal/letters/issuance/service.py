@@ -107,8 +107,8 @@ def reserve_issue(
     changes_digest: str | None = None,
     accept_overdue: bool = False,
     entries: str | None = None,
-    accept_empty_annex: bool = True,
-    accept_restored: bool = True,
+    accept_empty_annex: bool = False,
+    accept_restored: bool = False,
     keep: Collection[str] = (),
 ) -> IssueView:
     """Freeze an approved, countersigned letter under a new reference and enqueue the job that seals it.
@@ -148,8 +148,8 @@ def countersign_and_issue(
     changes_digest: str | None = None,
     accept_overdue: bool = False,
     entries: str | None = None,
-    accept_empty_annex: bool = True,
-    accept_restored: bool = True,
+    accept_empty_annex: bool = False,
+    accept_restored: bool = False,
     keep: Collection[str] = (),
     translations: Mapping[str, str] | None = None,
     include_lists: Collection[str] = (),

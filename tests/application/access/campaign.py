@@ -111,7 +111,7 @@ def build_campaign(app: Flask, staff: Actor, actors: list[Actor], brief: briefs.
     refreshed = [refresh_actor(actor) for actor in (staff, *actors)]
     unsealed = _countersigned(refreshed[0], refreshed[1:], campaign.id, brief)
     result.shared["reserved_issue_id"] = db.run(
-        issuance.reserve_issue, refreshed[0], letter_id=unsealed, house=installation
+        issuance.reserve_issue, refreshed[0], letter_id=unsealed, house=installation, accept_empty_annex=True
     ).id
     with db.get_database().write.begin() as connection:  # Nor may a later run of the worker.
         key = issuance.get_seal_job_key(result.shared["reserved_issue_id"])

@@ -4,6 +4,8 @@ import lxml.html
 import pytest
 
 from portal import db
+from portal.core.errors import StaleDataError
+from portal.letters.issuance.service import reserve_issue
 from portal.letters.service import find_letter_issue
 
 
@@ -25,6 +27,9 @@ def test_empty_annex_must_be_acknowledged(portal, by_officer):
     html = portal.get(act, page)
     assert 'name="accept_empty_annex"' in html
     assert "The annex lists no works." in portal.post(act, path, 422, page=page).text
+    if not by_officer:
+        with pytest.raises(StaleDataError, match="The annex lists no works"):
+            db.run(reserve_issue, act, letter_id=scenario.letter_id, house=portal.installation)
     assert db.fetch(find_letter_issue, scenario.letter_id) is None
     portal.post(act, path, page=page, accept_empty_annex="1")
     assert db.fetch(find_letter_issue, scenario.letter_id)
