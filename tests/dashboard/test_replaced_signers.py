@@ -15,11 +15,11 @@ from portal.members.people import service as people
 from portal.members.people.signers import is_company_signer
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.participation import take_part
-from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.holders import list_held_cases
 from portal.signoffs.schedule.earlier_lists import _may_read
 from tests.conftest import make_actor
 from tests.signoffs.requests.helpers import configure, latest_token
+from tests.support.dismissal import dismiss_requests
 from tests.support.scenarios.replacement import KANA, RIN, Replacement, run_replacement_jobs
 
 PAGES = [
@@ -48,7 +48,7 @@ def open_page(acme, page):
 
 
 def revoke_request(acme, view):
-    db.run(requests.revoke_request, acme.staff, round_id=view.id, member_id=acme.member_id)
+    db.run(dismiss_requests, acme.staff, round_id=view.id, member_id=acme.member_id)
     run_replacement_jobs(datetime.now(UTC))
 
 

@@ -27,6 +27,7 @@ from tests.signoffs.requests.helpers import (
     open_vote,
     send_request,
 )
+from tests.support.dismissal import dismiss_requests
 from tests.support.scenarios.mail_queue import enqueue_mail, list_message_rows
 from tests.support.scenarios.voting_site import site
 
@@ -126,7 +127,7 @@ def test_resend_skips_revoked_answered_or_reminded_signature_request(vote, reaso
     if reason == "answered":
         vote.sign(0, at=datetime.now(UTC))
     else:
-        manage(vote, requests.revoke_request if reason == "revoked" else requests.remind_request)
+        manage(vote, dismiss_requests if reason == "revoked" else requests.remind_request)
     assert resend_all() == (0, 0 if reason == "revoked" else 1)
 
 
@@ -169,7 +170,7 @@ def test_resend_skips_recipients_who_lost_access(vote):
     send_request(vote, member=1)
     vote.sign(1, at=datetime.now(UTC))
     fail("signoffs/receipt")
-    db.run(requests.revoke_request, vote.staff, round_id=vote.round.id, member_id=vote.member_ids[1])
+    db.run(dismiss_requests, vote.staff, round_id=vote.round.id, member_id=vote.member_ids[1])
     execute(sa.update(Seat).where(Seat.member_id == vote.member_ids[1]).values(ended_at=datetime.now(UTC)))
     assert resend_all() == (0, 1)  # Revoking the request has already dismissed its email.
 

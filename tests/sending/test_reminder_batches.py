@@ -12,6 +12,7 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds import reminders
 from portal.signoffs.rounds.extension import extend_round
 from tests.bench.query_counter import count_queries
+from tests.support.dismissal import dismiss_requests
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.mixed_signers import send_to_mixed_signers
 
@@ -68,7 +69,7 @@ def test_failure_midway_leaves_no_reminder_email_or_log_entry(office_on_each_dat
 def test_batch_is_rejected_if_one_company_has_no_request(office):
     view = office.send()
     member_ids = office.column("SELECT member_id FROM roll_entry")
-    db.run(requests.revoke_request, office.staff, round_id=view.id, member_id=member_ids[1])
+    db.run(dismiss_requests, office.staff, round_id=view.id, member_id=member_ids[1])
     with pytest.raises(Conflict, match="No signature request"):
         db.run(requests.remind_requests, office.staff, round_id=view.id, member_ids=member_ids)
 

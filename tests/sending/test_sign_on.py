@@ -21,7 +21,6 @@ from portal.privacy.purge import has_expired_data, purge_expired_data
 from portal.sending.sign_on import requests, review
 from portal.sending.sign_on.review import accept_requests
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
-from portal.signoffs.answers.history import get_last_consents
 from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.rounds import closing
 from portal.signoffs.sign_on import links
@@ -299,10 +298,11 @@ def test_naming_choice_of_lapsed_request_limits_the_next_one(app, office, path, 
 @pytest.mark.variation
 def test_member_is_offered_the_choice_that_its_signer_made_through_the_link(office, visitor):
     visitor.ask(email="jane@acme.example", naming="unnamed")
-    lookup = (get_last_consents, office.letter.id, office.members["Acme, Inc."])
-    assert db.fetch(*lookup) is None  # Anyone can type an address.
+    acme = office.members["Acme, Inc."]
+    lookup = (find_earlier_choices, office.letter.campaign_id, {acme: ""})
+    assert not db.fetch(*lookup)  # Anyone can type an address.
     visitor.confirm()
-    assert db.fetch(*lookup) == {"naming": "unnamed"}
+    assert db.fetch(*lookup) == {acme: {"naming": "unnamed"}}
 
 
 def test_revision_lapses_pending_request_and_blocks_confirming_the_old_text(app, office, path, visitor):

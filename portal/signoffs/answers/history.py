@@ -9,7 +9,6 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.drafting import service as drafting
 from portal.signoffs import tally
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.consents import fit_consents
@@ -59,14 +58,8 @@ def find_last_approved_revision(session: Session, letter_id: str, member_id: str
     ).id
 
 
-def get_last_consents(session: Session, letter_id: str, member_id: str) -> Mapping[str, Any] | None:
-    """Return the member's last consents in the letter's case. See `find_earlier_choices`."""
-    campaign_id = drafting.load_letter(session, letter_id).campaign_id
-    return find_earlier_choices(session, campaign_id, {member_id: ""}).get(member_id)
-
-
 def get_earlier_consents(session: Session, view: RoundView, member_id: str) -> Mapping[str, Any] | None:
-    """Return `get_last_consents` as they apply to a round's letter."""
+    """Return the member's last consents in the case, as they apply to a round's letter."""
     last = find_earlier_choices(session, view.campaign_id, {member_id: ""}).get(member_id)
     return last and fit_consents(last, view.frame["addressee"])
 

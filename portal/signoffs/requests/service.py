@@ -76,7 +76,6 @@ __all__ = [
     "request_signatures",
     "request_works",
     "resend_request",
-    "revoke_request",
     "send_code",
 ]
 
@@ -265,15 +264,6 @@ def remind_requests(
     for row in rows:
         log.append(session, act, "signoffs:request:reminded", row.id, {"round": round_id})
     return _to_views(session, rows)
-
-
-def revoke_request(session: Session, act: Actor, *, round_id: str, member_id: str) -> None:
-    """Revoke the member's requests in the round's case, including one for its works list. Idempotent."""
-    require_permission(act, Permission.round_remind)
-    _lock_campaign(session, round_id, None)
-    stage = _lock_stage(session, round_id, None, member_id)
-    for row in dispatch.lock_case(session, act, stage.campaign_id, [member_id])[member_id]:
-        dispatch.dismiss(session, act, row)
 
 
 def revoke_signer_requests(session: Session, act: Actor, *, letter_id: str, signoff: SignoffView) -> None:

@@ -19,11 +19,11 @@ from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.members import service as members
 from portal.notifications.outbox import ATTACHMENTS_KEY
 from portal.signoffs import service as signoffs
-from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureRequest
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_pages
 from tests.signoffs.scenario import BOTH_LEVELS, STRICT
+from tests.support.dismissal import dismiss_requests
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.round_progress import OUTSIDER, send_for_signature
 
@@ -128,9 +128,7 @@ def test_issued_email_attaches_the_edition_each_recipient_may_see(
     for forged in (token[:-4], "é", ""):
         with pytest.raises(NotFound):
             db.read(resolve_download, scenario.staff, token=forged, house=installation)
-    db.run(
-        requests.revoke_request, scenario.staff, round_id=scenario.round.id, member_id=scenario.member_ids[2]
-    )
+    db.run(dismiss_requests, scenario.staff, round_id=scenario.round.id, member_id=scenario.member_ids[2])
     with pytest.raises(NotFound):
         db.read(resolve_download, scenario.staff, token=token, house=installation)
 

@@ -18,7 +18,7 @@ from portal.letters.issuance.download_links import build_download_context, resol
 from portal.letters.jobs import register_jobs
 from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
-from portal.signoffs.answers.history import get_last_consents
+from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.schedule.entries import list_entries
 from tests.application.small_app import client_of, submit
 from tests.letters.register.issued import SILENT, is_accessible, issue_letter, issue_open_vote
@@ -60,7 +60,8 @@ def test_follow_up_knows_removed_name_and_choices_made_on_letter_and_supplement(
     scenario.withdraw(2)
     text = db.fetch(load_revision, scenario.round.revision_id).document
     follow_up = db.run(create_follow_up_letter, scenario.staff, letter_id=original_id, text=text)
-    last = [db.fetch(get_last_consents, follow_up.id, member_id) for member_id in scenario.member_ids]
+    choices = db.fetch(find_earlier_choices, follow_up.campaign_id, dict.fromkeys(scenario.member_ids, ""))
+    last = [choices[member_id] for member_id in scenario.member_ids]
     assert [consents["naming"] for consents in last] == ["addressee", "public", "unnamed"]
     assert last[1]["listing"] == "withheld"
 

@@ -18,11 +18,11 @@ from portal.signoffs.corrections import service as corrections
 from portal.signoffs.corrections.classifier import ChangeCategory, FlaggedChange
 from portal.signoffs.corrections.edits import LetterEdit
 from portal.signoffs.corrections.models import Amendment
-from portal.signoffs.requests.service import revoke_request
 from portal.signoffs.rounds import reminders
 from portal.signoffs.rounds.earlier_signers import list_earlier_signers
 from portal.signoffs.tally import get_approval_timeline
 from tests.signoffs.scenario import AT, CONSENTS, DEADLINE
+from tests.support.dismissal import dismiss_requests
 from tests.support.locks import record_locks
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.corrections import (
@@ -154,7 +154,7 @@ def test_member_in_objection_period_is_not_reminded(corrected):
 def test_reminder_tells_only_the_stale_signer_that_their_signature_is_outdated(corrected, template):
     if template == "signoffs/reminder":  # It goes to the users of a company that has no request.
         for member_id in corrected.member_ids:
-            db.run(revoke_request, corrected.staff, round_id=corrected.round.id, member_id=member_id)
+            db.run(dismiss_requests, corrected.staff, round_id=corrected.round.id, member_id=member_id)
     reminders.send_manual_reminders(corrected.at(corrected.staff, AT + HOUR), round_id=corrected.round.id)
     reminded = [context for _, context in list_mail(template) if context.get("reminder", True)]
     names = db.fetch(member_names, corrected.member_ids)

@@ -40,6 +40,7 @@ from tests.signoffs.requests.helpers import (
     start_code_session,
 )
 from tests.signoffs.scenario import create_test_campaign
+from tests.support.dismissal import dismiss_requests
 from tests.support.scenarios.corrections import add_second_staff_user, amend
 from tests.support.scenarios.link_signer import actor_at, get_signer_actor
 from tests.support.sessions import ensure_authenticator, start_test_session
@@ -142,7 +143,7 @@ def test_code_session_cannot_see_task_of_another_campaign(app, vote):
 def test_code_session_ends_on_revocation_or_second_factor_enrolment(app, vote, change):
     session_grant = start_code_session(send_request(vote))
     if change == "revoke":
-        manage(vote, requests.revoke_request)
+        manage(vote, dismiss_requests)
     else:
         ensure_authenticator(session_grant.person_id)
     assert asks_to_sign_in(client_with(app, session_grant).get(f"/rounds/{vote.round.id}/sign"))
@@ -151,7 +152,7 @@ def test_code_session_ends_on_revocation_or_second_factor_enrolment(app, vote, c
 def test_revoking_request_rejects_answer_in_flight(app, vote):
     act = get_signer_actor(app, vote, send_request(vote))
     db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
-    manage(vote, requests.revoke_request)
+    manage(vote, dismiss_requests)
     with pytest.raises(Forbidden):
         db.run(signoffs.submit_signoff, act, **answer(vote))
 

@@ -30,6 +30,7 @@ from tests.signoffs.requests.helpers import (
     prove_address,
     send_request,
 )
+from tests.support.dismissal import dismiss_requests
 from tests.support.scenarios import corrections
 from tests.support.sessions import ensure_authenticator, start_test_session
 
@@ -123,7 +124,7 @@ def test_signature_request_at_strict_is_invitation_with_step_up_and_enrolment(ap
 
 def test_revoking_a_strict_request_revokes_its_invitation(draft):
     token = send_request(open_vote(draft, "strict"))
-    manage(draft, requests.revoke_request)
+    manage(draft, dismiss_requests)
     assert db.read(members.read_invitation, anonymous_actor(), token=token).state == "revoked"
 
 

@@ -33,6 +33,7 @@ from tests.signoffs.requests.helpers import (
     send_request,
     start_code_session,
 )
+from tests.support.dismissal import dismiss_requests
 from tests.support.sessions import ensure_authenticator
 
 
@@ -103,7 +104,7 @@ def test_revoked_link_and_its_code_are_rejected(vote, change):
     token = send_request(vote)
     code = get_code(token)
     {
-        "revoke": lambda: manage(vote, requests.revoke_request),
+        "revoke": lambda: manage(vote, dismiss_requests),
         "resend": lambda: manage(vote, requests.resend_request),
         "replace": lambda: send_request(vote, "other@company.example"),
         "erase": lambda: db.run(

@@ -26,6 +26,7 @@ from tests.signoffs.requests.helpers import (
     send_request,
     start_code_session,
 )
+from tests.support.dismissal import dismiss_requests
 from tests.support.scenarios.link_signer import read_secrets
 from tests.support.sessions import ensure_authenticator
 
@@ -167,7 +168,7 @@ def test_contact_signs_in_but_reaches_no_strict_case(draft):
 
 def test_no_code_for_revoked_signer_or_former_members_contact(vote):
     send_request(vote)
-    manage(vote, requests.revoke_request)
+    manage(vote, dismiss_requests)
     update(Member, Member.id == vote.member_ids[1], contact_email=EMAIL, left_at=visitor().at)
     assert ask()["code"] is None
 

@@ -11,8 +11,8 @@ from portal.members.models import Colleague
 from portal.members.registry.membership import set_has_left
 from portal.sending.signers import Signer
 from portal.signoffs import service as signoffs
-from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureRequest
+from tests.support.dismissal import dismiss_requests
 from tests.support.scenarios.sign_on_desk import Desk
 
 WITH_ACCOUNT = ("account", "app", "passkey", "lostkey", "linked", "unlinked", "disabled")
@@ -35,7 +35,7 @@ def send_to_mixed_signers(office):
         session.add(Colleague(id=new_id(), member_id=ids["copied"], title="", language="", **colleague))
     db.run(signoffs.cancel_round, staff, round_id=first.id, reason="Still too early.")
     view = office.send(signers, rule="1", copy_colleagues=True, message="Please sign.")
-    db.run(requests.revoke_request, staff, round_id=view.id, member_id=ids["revoked"])
+    db.run(dismiss_requests, staff, round_id=view.id, member_id=ids["revoked"])
     db.run(set_has_left, staff, member_ids=[ids["left"]], has_left=True)
     db.run(_change_ways_in, staff, ids=ids)
     return view
