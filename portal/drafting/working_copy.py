@@ -36,7 +36,7 @@ from portal.drafting.service import (
     require_editable_text,
     require_not_abandoned,
 )
-from portal.drafting.text import plain_text, redline
+from portal.drafting.text import plain_text
 from portal.drafting.text.alignment import PassageLocation, preserve_block_ids, restore_section_ids
 from portal.drafting.text.document import LANGUAGE, Document
 from portal.drafting.text.validation import validate_document
@@ -175,23 +175,6 @@ def is_unedited(session: Session, revision: RevisionView) -> bool:
         copy.text == plain_text.document_to_source(document, language)
         for language, copy in _load_working_copy(session, view).items()
     )
-
-
-def compare_working_copy(
-    session: Session, act: Actor, *, letter_id: str
-) -> dict[str, tuple[redline.RedlineRow, ...]] | None:
-    """Return the redline from the latest revision to the working copy, keyed by language.
-
-    Return None if there is no revision yet. Raises `ValidationError` if the working copy is invalid.
-    """
-    document = parse_working_copy(session, act, letter_id=letter_id)
-    latest = load_latest_revision(session, letter_id)
-    if latest is None:
-        return None
-    return {
-        language: redline.compare_documents(latest.document, document, language)
-        for language in document.languages
-    }
 
 
 def publish_revision(
