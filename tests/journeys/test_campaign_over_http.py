@@ -55,7 +55,6 @@ def test_campaign_runs_over_http_from_setup_to_verified_letter(installation, wis
         assert "Your answer has been recorded." in signer.text
     staff.open_page(vote).submit_form(f"{vote}/close")
     officer.follow_mail("/rounds/").submit_form(password=PASSWORD)
-    staff.open_page("/").follow_link(r"/rounds/\w+$").submit_form(password=PASSWORD)
 
     issue = signers[0].follow_mail("/issues/").path
     record = json.loads(signers[0].download_file(f"{issue}/public/record.json"))
@@ -97,7 +96,6 @@ def test_pasted_finished_letter_is_sealed_with_each_part_in_its_place(installati
     )
     run_worker(app)
     officer.open_page(status).submit_form(password=PASSWORD)
-    staff.open_page("/").follow_link(r"/rounds/\w+$").submit_form(password=PASSWORD)
 
     issue = staff.follow_mail("/issues/").path.removesuffix("/send")
     text = " ".join(extract_pdf_text(staff.download_file(f"{issue}/addressee/letter.pdf")).split())
