@@ -26,7 +26,7 @@ from portal.members.people.replacement import find_signer_seat
 from portal.members.people.signers import get_company_signers
 from portal.members.registry import service as registry
 from portal.members.registry.export import get_member_cells
-from portal.members.registry.importer import Comparison, plan_import
+from portal.members.registry.importer import Comparison
 from portal.members.registry.questions import Question
 from portal.members.registry.review_companies import NAME_COLUMNS, CompanyReview, CompanyReviewer, Decisions
 from portal.members.registry.review_people import (
@@ -48,9 +48,8 @@ __all__ = [
 
 @dataclass(frozen=True)
 class ImportReview:
-    """The preview. ``plan_digest`` confirms a program's import. ``statuses`` says which are current."""
+    """The preview. ``statuses`` says which are current."""
 
-    plan_digest: str
     report: ImportReport
     companies: tuple[CompanyReview, ...]
     absent: tuple[MemberView, ...]
@@ -131,9 +130,6 @@ def review_import(
     )  # People are not skipped here.
     report = replace(plan.report, imported=len(listed), failed=parsed.report.failed, skipped=skipped)
     return ImportReview(
-        (
-            plan_import(session, act, data=data, choices=choices) if comparison.codes.is_doubtful else plan
-        ).digest,
         report,
         companies,
         absent,

@@ -46,10 +46,6 @@ class Decisions:
     copy_all: bool = False
     removes_accounts: bool | None = None
     """Whether removed people also lose their seats. None until staff have seen that choice."""
-    proposes_leaving: bool = False
-    """Whether a lapsed member leaves by default. For programs only: the page asks instead."""
-    requires_answers: bool = False
-    """Whether each `Question` is asked, and answered in ``choices``. Programs and older forms have none."""
 
 
 @dataclass(frozen=True)
@@ -161,7 +157,7 @@ class CompanyReviewer:
     def review(self, company: SheetCompany) -> CompanyReview:
         """Return the proposal for a company, with its questions. Call it in the order of the sheet."""
         review = self._propose(company)
-        if not (self._decisions.requires_answers and review.member and review.action.value == "update"):
+        if not (review.member and review.action.value == "update"):
             return review
         return self._ask_about_people(company, self._ask_about_name(review, review.member), review.member)
 
@@ -220,8 +216,6 @@ class CompanyReviewer:
         chosen = self._decisions.choices.get(f"company-{line}", "")
         if chosen or question is None:
             return chosen, {}
-        if not self._decisions.requires_answers:
-            return "left" if question.status and self._decisions.proposes_leaving else "", {}
         answer = question.read_answer(self._decisions.choices, line)
         if_yes, otherwise = ("update", LEAVE_OUT) if question.undoes else ("left", "update")
         return if_yes if answer else otherwise, {question: answer}
@@ -251,7 +245,7 @@ class CompanyReviewer:
         key = f"company-{company.line}"
         question = _find_membership_question(company, update, default, lapsed_status)
         chosen, answers = self._choose_action(company.line, question)
-        if may_leave and (self._decisions.requires_answers or self._decisions.proposes_leaving):
+        if may_leave:
             chosen = chosen or default
         is_name_taken = any(comparison.find_holders(name) for name in row.names.values())
         options = (*(() if is_name_taken else ("add",)), *(("update",) if update else ()), LEAVE_OUT)
@@ -296,7 +290,6 @@ class CompanyReviewer:
             other_signer=self._find_other_signer(company, member) if member else None,
             lapsed_statuses=() if is_overruled else self._lapsed,
             former_signers=self._former.get(member_id, ()),
-            proposes_removed=self._decisions.requires_answers,
         )
 
     def _find_other_signer(self, company: SheetCompany, member: MemberView) -> CompanyPerson | None:
@@ -378,8 +371,8 @@ class CompanyReviewer:
         kept = {*comparison.find_taken(row, member), *comparison.find_known_names(row, member)}
         if comparison.find_by_identifier(row) == member:  # With its code, a row can correct the spelling.
             kept -= {f"name_{language}" for language, name in row.names.items() if has_name(member, name)}
-        if self._decisions.requires_answers:  # Staff are asked whether a former name returns.
-            kept -= {f"name_{language}" for language, name in row.names.items() if not has_name(member, name)}
+        # Staff are asked whether a former name returns.
+        kept -= {f"name_{language}" for language, name in row.names.items() if not has_name(member, name)}
         if company.people or (member.contact_email and "contact_email" in comparison.parsed.columns):
             kept |= CONTACT_FIELDS  # People are decided one by one, and an empty cell removes nobody.
         filled = frozenset(key for key, text in company.values.items() if text)

@@ -133,18 +133,17 @@ def review_people(
     other_signer: CompanyPerson | None = None,
     lapsed_statuses: Collection[str] = (),
     former_signers: Collection[str] = (),
-    proposes_removed: bool = False,
 ) -> PeopleReview:
     """Give everyone a role. *ended* has the keys of the addresses whose access to *member* was ever ended.
 
     Nobody is copied at Strict assurance, so there ``copied`` only keeps someone who is already listed.
     *other_signer* signs instead of the member's contact. It has no address if nobody signs.
     Someone with one of the *lapsed_statuses* gets no role, and none of the *former_signers* succeeds them.
-    With *proposes_removed*, the sheet's first choice is proposed even if their access was ended.
+    The sheet's first choice is proposed even if their access was ended.
     """
     roster = _Roster(company, get_contact(member) if member else None, other_signer, colleagues, ended)
     roster.mark_lapsed(company, lapsed_statuses)
-    roster.propose_signer(former_signers, proposes_removed=proposes_removed)
+    roster.propose_signer(former_signers)
     sheet, stored, signer = roster.sheet, roster.stored, roster.proposed_signer
     keys = {key: f"person-{company.line}-{number}" for number, key in enumerate({**sheet, **stored})}
     chosen = {key: choices.get(name) for key, name in keys.items()}
@@ -221,7 +220,7 @@ class _Roster:
         is_company_status = all(status in lapsed_statuses for status in company.statuses)
         self._leaving = set() if is_company_status else self.lapsed.keys() & self.stored.keys()
 
-    def propose_signer(self, former_signers: Collection[str], *, proposes_removed: bool) -> None:
+    def propose_signer(self, former_signers: Collection[str]) -> None:
         """Find the sheet's first choice among its current people, and who signs as a result."""
         passed_over = {*self.lapsed, *(former_signers if self._signer_key in self._leaving else ())}
         current = {key: entry for key, entry in self.sheet.items() if key not in passed_over}
@@ -229,7 +228,7 @@ class _Roster:
             (key for key in (*current, *self.stored) if key not in passed_over | self.removed), ""
         )
         present = self._signer_key if self.contact_key in self._leaving else self.contact_key
-        first = _propose_signer(current, present, () if proposes_removed else self.removed)
+        first = _propose_signer(current, present)
         self._first_key = first = successor if first in self._leaving else first
         self._is_replaced = first != self.contact_key and self.contact_key not in {*self.sheet, *self.lapsed}
         self._is_namesake = bool(
@@ -315,13 +314,11 @@ class _Roster:
         )
 
 
-def _propose_signer(
-    sheet: Mapping[str, tuple[Mark, CompanyPerson]], present: str, removed: Collection[str]
-) -> str:
+def _propose_signer(sheet: Mapping[str, tuple[Mark, CompanyPerson]], present: str) -> str:
     """Return the key of the sheet's first choice. The present signer stays if it ranks them no lower."""
     marks = {key: mark for key, (mark, _) in sheet.items() if mark is not Mark.copied}
     first = min(marks, key=lambda key: marks[key], default="")
-    if not first or first in removed:
+    if not first:
         return present
     return present if present in sheet and sheet[present][0] <= sheet[first][0] else first
 

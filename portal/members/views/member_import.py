@@ -92,7 +92,6 @@ def _preview_import(errors: tuple[FieldError, ...] = ()) -> ResponseReturnValue:
         choices, errors = previous, tuple(error.problems)
     # Decisions name lines, which mean nothing in another sheet.
     decisions = _read_decisions() if choices.columns or choices.file == previous.file else Decisions()
-    decisions = replace(decisions, requires_answers=True)
     review = db.read(review_import, act, data=data, choices=choices, decisions=decisions)
     if not review.report.fields and choices != previous:
         # The chosen encoding or sheet is unreadable. Keep the controls on the page, to choose another.
@@ -197,7 +196,6 @@ def _read_decisions() -> Decisions:
         set(form.getlist("left")),
         "copy_all" in form,
         removes_accounts,
-        requires_answers=True,
     )
 
 

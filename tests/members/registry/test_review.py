@@ -38,6 +38,10 @@ def preview(text, **decisions):
 
 
 def load(text, shown=None, **decisions):
+    """Import *text*. By default, new people and names are accepted and nobody leaves."""
+    review = preview(text, **decisions)
+    declined = {one.key: "no" for one in review.questions if one.undoes or one.kind == "membership"}
+    decisions["choices"] = answer_all(review, "yes") | declined | decisions.get("choices", {})
     options = {"choices": ImportChoices(), "decisions": Decisions(**decisions)}
     return db.run(apply_review, STAFF, data=text.encode(), shown=shown or preview(text).digest, **options)
 
@@ -228,12 +232,12 @@ def test_company_cannot_have_two_signers():
         load(text, choices={"person-2-1": "signs", "person-2-2": "signs"})
 
 
-def test_old_sheet_does_not_bring_back_a_corrected_address():
+def test_old_sheet_does_not_bring_back_a_corrected_address_unasked():
     load(OTTER)
     member_id = list_members()["Otter Films Ltd"].id
     db.run(people.correct_person, STAFF, member_id=member_id, email=IDA, person=CompanyPerson(BO, "Ida Voss"))
-    assert IDA in preview(OTTER).companies[0].notes[0].render("en")
-    assert load(OTTER, copy_all=True) == 0
+    assert [question.kind for question in preview(OTTER).questions] == ["people"]
+    assert load(OTTER, copy_all=True, choices={"change-people": "no"}) == 0
 
 
 def test_status_leaves_a_company_out_and_ends_no_membership_unasked():
@@ -309,7 +313,12 @@ def test_page_ignores_row_numbers_unless_they_are_the_stored_codes():
     text = "ID,Company\n1,Birch Ltd\n2,Cedar Ltd"
     assert preview(text).report.fields == (None, "name_en")
     assert preview(text.replace("2", "307")).report.fields == ("slug", "name_en")
-    db.run(members.import_members, STAFF, data=text.encode(), shown=preview(text).plan_digest)
+    db.run(
+        members.import_members,
+        STAFF,
+        data=text.encode(),
+        shown=db.read(members.plan_import, STAFF, data=text.encode()).digest,
+    )
     assert preview(text.replace("Cedar", "Elm")).companies[1].member == list_members()["Cedar Ltd"]
     assert preview("ID,Company\n1,Birch Ltd\n2,Box Ltd\n3,Cedar Ltd").report.fields == (None, "name_en")
 
@@ -442,7 +451,7 @@ def write_sheet(rows, heading="Status", suffix="Ltd"):
 @settings(max_examples=600 if SOAK else 30, deadline=None, suppress_health_check=list(HealthCheck))
 @given(sheets=st.tuples(SHEET_ROWS, SHEET_ROWS), copy_all=st.booleans(), appoints=st.booleans())
 def test_result_equals_the_preview_whatever_lapses_or_is_blanked(database, sheets, copy_all, appoints):
-    decisions = Decisions(copy_all=copy_all, proposes_leaving=True)
+    decisions = Decisions(copy_all=copy_all)
     with database.sessions() as session:  # Never committed, so each example starts empty.
         for rows in sheets:
             before = describe_registry(session)
@@ -477,7 +486,7 @@ def answer_all(review, answer):
 
 
 def review_on_page(session, data, choices):
-    decisions = Decisions(choices, copy_all=True, requires_answers=True)
+    decisions = Decisions(choices, copy_all=True)
     return review_import(session, STAFF, data=data, choices=ImportChoices(), decisions=decisions)
 
 
@@ -529,8 +538,8 @@ def test_answer_covers_only_the_companies_that_were_listed():
     load(OTTER)
     choices = {"change-people": "yes", "change-people-lines": "3 22"}
     with pytest.raises(ValidationError):
-        load(OTTER.replace(IDA, BO), choices=choices, requires_answers=True)
-    load(OTTER.replace(IDA, BO), choices=choices | {"change-people-lines": "2"}, requires_answers=True)
+        load(OTTER.replace(IDA, BO), choices=choices)
+    load(OTTER.replace(IDA, BO), choices=choices | {"change-people-lines": "2"})
     assert otter_people() == (BO, [], [IDA])
 
 
@@ -547,9 +556,7 @@ def test_answer_covers_only_the_companies_that_were_listed():
 def test_role_chosen_in_a_row_outranks_the_answer(roles, answer, expected):
     load(OTTER)
     text = f"{HEAD}\nOtter Films Ltd,Bo Li,{BO}"
-    load(
-        text, choices=answer_all(preview(text, requires_answers=True), answer) | roles, requires_answers=True
-    )
+    load(text, choices=answer_all(preview(text), answer) | roles)
     assert otter_people() == expected
 
 
@@ -558,13 +565,13 @@ def test_current_colleague_replaces_an_inactive_signer(address, status):
     load(OTTER)
     text = f"{HEAD},Status\nOtter Films Ltd,Ida Voss,{address},Inactive\nOtter Films Ltd,Bo Li,{BO},{status}"
     assert preview(text).companies[0].needs_check
-    load(text, copy_all=True, proposes_leaving=True)
+    load(text, copy_all=True)
     assert otter_people() == (BO, [], [IDA])
 
 
 def test_lapsed_company_that_may_be_another_one_stays_by_default():
     load(OTTER)
-    (company,) = preview("Company,Status\nOtter Films GmbH,Lapsed", proposes_leaving=True).companies
+    (company,) = preview("Company,Status\nOtter Films GmbH,Lapsed").companies
     assert (company.may_leave, company.leaves, company.outcome) == (True, False, "out")
 
 
@@ -585,7 +592,5 @@ def test_review_is_not_stored_after_the_registry_has_changed():
 
 def test_status_of_the_only_person_does_not_end_a_current_membership():
     load(OTTER)
-    load(
-        f"{HEAD},Status,Contact status\nOtter Films Ltd,Ida Voss,{IDA},Active,Inactive", proposes_leaving=True
-    )
+    load(f"{HEAD},Status,Contact status\nOtter Films Ltd,Ida Voss,{IDA},Active,Inactive")
     assert otter_people() == ("", [], [IDA])
