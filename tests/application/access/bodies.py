@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 import io
+import zlib
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -25,7 +26,9 @@ from portal.drafting.discussion import proposals
 from portal.drafting.docx import writer
 from portal.drafting.wizard import examples
 from portal.drafting.wizard import service as wizard
+from portal.lib.tables.choices import ImportChoices
 from portal.members import service as members
+from portal.members.registry.review import Decisions, review_import
 from portal.privacy import erasure, retention
 from portal.sending import service as sending
 from portal.signoffs import service as signoffs
@@ -241,6 +244,12 @@ def _edit_member(world: World) -> Body:
     return {**_MEMBER, "slug": "company-own", "shown": view.digest}
 
 
+def _confirm_import(_world: World) -> Body:
+    data = _MEMBERS.encode()
+    review = _read(review_import, data=data, choices=ImportChoices(), decisions=Decisions())
+    return {"table": base64.b64encode(zlib.compress(data)).decode(), "reviewed": review.digest}
+
+
 def _edit_association(_world: World) -> Body:
     from portal.members import service as members
 
@@ -420,7 +429,7 @@ BODIES: Mapping[str, BodySource] = {
     "members.evidence": {"more-answer": "The president did."},
     "members.hand_over": {"email": "successor@company.example", "name": "Successor"},
     "members.withdraw": {"withdraw-reason": "A mistake."},
-    "members.confirm": {"table": base64.b64encode(_MEMBERS.encode()).decode()},
+    "members.confirm": _confirm_import,
     "members.edit": _edit_member,
     "desk.add_person": {"email": "copied@member.example"},
     "desk.correct_person": {"email": "corrected@member.example", "name": "Rin Oda"},
@@ -447,8 +456,8 @@ BODIES: Mapping[str, BodySource] = {
     "members.logo": {"do": "remove"},
     "members.sisters": lambda world: {"do": "add", "sister": world.things["elsewhere"]["member_id"]},
     "members.seats": {"seat": "0" * 32},
-    "sending.new": {"addressee": "The Minister", "text": "Tariffs\n\nPlease lower them."},
-    "sending.signers": {"lines": "Acme Ltd, Jane Smith, jane@acme.example"},
+    "sending.new": {"addressee": "The Minister", "start": "template"},
+    "sending.signers": {"sign_on": "y"},
     "sending.review": _send_for_signature,
     "sending.add_signer": {"company": "Acme Ltd", "name": "Jane Smith", "email": "jane@acme.example"},
     "shell.switch": {"language": "ja"},
