@@ -451,13 +451,12 @@ def write_sheet(rows, heading="Status", suffix="Ltd"):
 @settings(max_examples=600 if SOAK else 30, deadline=None, suppress_health_check=list(HealthCheck))
 @given(sheets=st.tuples(SHEET_ROWS, SHEET_ROWS), copy_all=st.booleans(), appoints=st.booleans())
 def test_result_equals_the_preview_whatever_lapses_or_is_blanked(database, sheets, copy_all, appoints):
-    decisions = Decisions(copy_all=copy_all)
     with database.sessions() as session:  # Never committed, so each example starts empty.
         for rows in sheets:
             before = describe_registry(session)
-            review = review_import(
-                session, STAFF, data=write_sheet(rows), choices=ImportChoices(), decisions=decisions
-            )
+            data = write_sheet(rows)
+            answers = answer_all(review_on_page(session, data, {}, copy_all), "yes")
+            review = review_on_page(session, data, answers, copy_all)
             if any(company.people.error for company in review.list_companies("changed")):
                 assert appoints  # Staff are asked, because only someone whom they replaced is left.
                 return
@@ -485,8 +484,8 @@ def answer_all(review, answer):
     return choices
 
 
-def review_on_page(session, data, choices):
-    decisions = Decisions(choices, copy_all=True)
+def review_on_page(session, data, choices, copy_all=True):
+    decisions = Decisions(choices, copy_all=copy_all)
     return review_import(session, STAFF, data=data, choices=ImportChoices(), decisions=decisions)
 
 
