@@ -76,7 +76,7 @@ def _build_claim_forms(claim: members.ClaimView, submitted: Form | None) -> dict
         for prefix, blank in blank_forms.items()
     }
     # Bind the next decision to what this page shows. A rejected submission has already reported what changed.
-    forms["decide"].binds(claim.id, claim.digest).shown.data = claim.digest
+    forms["decide"].bind_to(claim.id, claim.digest).shown.data = claim.digest
     return forms
 
 
