@@ -191,7 +191,7 @@ def test_user_without_a_role_in_effect_is_not_emailed(office, vote):
     before, later = read_mail(KAI), vote.deadline + timedelta(days=3)
     db.run(extend_round, office.staff, round_id=vote.id, deadline=later, reason="Leave", shown=vote.deadline)
     assert read_mail(KAI) == before
-    assert not db.fetch(members.list_member_recipients, office.members[ACME])
+    assert not db.fetch(members.list_active_seats, office.members[ACME], *Role)
 
 
 @pytest.mark.variation

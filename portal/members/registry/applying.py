@@ -10,7 +10,6 @@ from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.lib.tables.choices import ImportChoices
 from portal.members.dto import MemberView
 from portal.members.people import service as people
 from portal.members.people.access import end_access, remove_account
@@ -20,33 +19,17 @@ from portal.members.registry import service as registry
 from portal.members.registry.export import get_member_cells
 from portal.members.registry.membership import set_has_left
 from portal.members.registry.review import (
-    Decisions,
     ImportReview,
     list_accounts,
     list_replaced_signers,
     map_signer_seats,
     read_registry_state,
-    review_import,
 )
 from portal.members.registry.review_people import (
     PeopleReview,
 )
 from portal.members.registry.updates import update_member
 from portal.members.registry.validation import MemberRow
-
-
-def apply_review(
-    session: Session,
-    act: Actor,
-    *,
-    data: bytes | str,
-    choices: ImportChoices,
-    decisions: Decisions,
-    shown: str,
-) -> int:
-    """Read a table and store it in one transaction, during which other writers wait. See `store_review`."""
-    review = review_import(session, act, data=data, choices=choices, decisions=decisions)
-    return store_review(session, act, review=review, shown=shown)
 
 
 def store_review(

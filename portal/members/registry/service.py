@@ -334,21 +334,6 @@ def find_members_by_name(
     return tuple(one for one in matches.values() if one.id != besides and one.id not in merged_ids)
 
 
-def find_import_name_clashes(
-    session: Session, act: Actor, *, rows: Sequence[validation.MemberRow]
-) -> Mapping[int, MemberView]:
-    """Map indexes of import *rows* to existing members with the same name but a different code or none."""
-    require_permission(act, Permission.member_import)
-    index = NameIndex(list_members(session, act))
-    return {
-        position: member
-        for position, row in enumerate(rows)
-        for name in reversed([*row.names.values()])
-        for member in index.find(name)
-        if row.slug is None or member.slug != row.slug
-    }
-
-
 def _validate_row(row: validation.MemberRow, *, require_reading: bool = True) -> None:
     if problems := validation.get_member_row_errors(row, require_reading=require_reading):
         raise ValidationError(problems)

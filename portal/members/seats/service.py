@@ -30,7 +30,7 @@ from portal.members.authority_rules import (
     VerifiedAuthority,
     get_effective_roles,
 )
-from portal.members.dto import Recipient, SeatView
+from portal.members.dto import SeatView
 from portal.members.models import Authority, AuthorityState, Colleague, Member, Seat
 from portal.members.people.appointments import dismiss_signer
 from portal.members.registry.service import find_association
@@ -236,14 +236,6 @@ def list_staff_to_notify(session: Session, *roles: Role, without: str | None = N
     if Role.case_manager in roles and not any(Role.case_manager in seat.roles for seat in staff):
         roles = (*roles, Role.administrator)
     return [seat for seat in staff if not roles or seat.roles & set(roles)]
-
-
-def list_member_recipients(session: Session, member_id: str) -> tuple[Recipient, ...]:
-    """Return the email recipients at a member: its active users who have a role in effect."""
-    return tuple(
-        Recipient(seat.id, seat.email, seat.language, seat.person_name, seat.member_names or {})
-        for seat in list_active_seats(session, member_id, *Role)
-    )
 
 
 def get_active_seats_by_member(

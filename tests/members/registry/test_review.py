@@ -17,7 +17,7 @@ from portal.members.models import EndedAccess
 from portal.members.people import service as people
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
 from portal.members.people.signers import appoint_signer, find_company_signer
-from portal.members.registry.applying import apply_review, store_review
+from portal.members.registry.applying import store_review
 from portal.members.registry.membership import set_has_left
 from portal.members.registry.review import Decisions, review_import
 from tests.conftest import make_actor
@@ -43,7 +43,8 @@ def load(text, shown=None, **decisions):
     declined = {one.key: "no" for one in review.questions if one.undoes or one.kind == "membership"}
     decisions["choices"] = answer_all(review, "yes") | declined | decisions.get("choices", {})
     options = {"choices": ImportChoices(), "decisions": Decisions(**decisions)}
-    return db.run(apply_review, STAFF, data=text.encode(), shown=shown or preview(text).digest, **options)
+    review = db.read(review_import, STAFF, data=text.encode(), **options)
+    return db.run(store_review, STAFF, review=review, shown=shown or preview(text).digest)
 
 
 def list_members():
