@@ -51,7 +51,7 @@ def test_one_browser_signs_two_letters_and_sign_out_ends_both_code_sessions(site
         create_test_campaign, scenario.staff, member_ids=scenario.member_ids
     )
     scenario.publish()
-    request_second_signer(site, other_round_id := open_vote(site), 0)
+    request_second_signer(site, other_round_id := open_vote(site, requests=False), 0)
     first = open_link(site)
     second = open_link(site, OTHER, beside=first).press("Approve and sign", title="Director")
     first = start_session(first)

@@ -35,7 +35,7 @@ def submit_list(site, round_id):
 def revise(site, round_id):
     db.run(signoffs.cancel_round, site.scenario.staff, round_id=round_id, reason="A clearer text.")
     site.scenario.publish("A new name.", change=lambda _code, text: text.replace("Service", "Newcomer"))
-    return open_vote(site)
+    return open_vote(site, requests=False)
 
 
 @pytest.mark.both_databases

@@ -109,7 +109,7 @@ def send_second_letter(site):
         create_test_campaign, scenario.staff, member_ids=scenario.member_ids
     )
     scenario.publish()
-    request_signer(site, round_id := voting_site.open_vote(site))
+    request_signer(site, round_id := voting_site.open_vote(site, requests=False))
     return round_id
 
 

@@ -148,7 +148,7 @@ def test_returning_signer_sees_changes_first_and_can_comment(site, round_id):
         ),
         site.scenario.staff,
     )
-    signer = request_signer(site, open_vote(site))
+    signer = request_signer(site, open_vote(site, requests=False))
     page = signer.client.get(signer.path).text
     assert page.index("<ins>Newcomer</ins>") < page.index("Full letter")
     comments = signer.confirm(signer.start(task="comment"))
@@ -159,7 +159,7 @@ def test_returning_signer_sees_changes_first_and_can_comment(site, round_id):
 @pytest.mark.integration
 @STRICT
 def test_link_at_strict_leads_to_account_setup_instead_of_code(site):
-    signer = request_signer(site, open_vote(site))
+    signer = request_signer(site, open_vote(site, requests=False))
     page = signer.client.get(signer.path).text
     assert "Set up your account" in page
     assert "Approve and sign" not in page

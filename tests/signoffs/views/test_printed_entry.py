@@ -46,7 +46,7 @@ def open_round_with_style(site, style):
         options=options,
         order_rule="gojuon",
     )
-    return open_vote(site)
+    return open_vote(site, requests=False)
 
 
 def load_member(site, n=0):

@@ -88,7 +88,7 @@ def test_session_reaches_a_later_case_only_as_its_signer(site, signing_page):
         create_test_campaign, scenario.staff, member_ids=scenario.member_ids
     )
     scenario.publish()
-    later_id = open_vote(site)
+    later_id = open_vote(site, requests=False)
     path, other = f"/rounds/{later_id}/sign", request_signature(site, later_id, 1, "other@company.example")
     assert signing_page.open(path).path == "/sign-in"
     request_signature(site, later_id, 0)

@@ -29,7 +29,7 @@ def round_id(site):
     scenario = site.scenario
     options = campaigns.LetterOptions(signatories=campaigns.SignatoryStyle.signers)
     db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options)
-    return open_vote(site, visibility="counts")
+    return open_vote(site, visibility="counts", requests=False)
 
 
 def open_signed_in(site, round_id):
@@ -43,7 +43,7 @@ def open_follow_up(site):
     text = db.fetch(drafting.load_revision, letter.latest.id).document
     scenario.letter_id = db.run(create_follow_up_letter, scenario.staff, letter_id=letter.id, text=text).id
     scenario.publish()
-    return open_vote(site)
+    return open_vote(site, requests=False)
 
 
 def test_account_holders_title_is_checked_printed_and_offered_again(site, round_id):
