@@ -60,7 +60,7 @@ def email_company(session: Session, act: Actor, template: str, emails: Iterable[
     So are the users of a company that has left, and an account that awaits removal. An officer who also reads
     for a company gets only its email.
     """
-    is_copied = template in EMAILS and EMAILS[template].is_copied
+    is_copied = EMAILS[template].is_copied
     emails = [email for email in emails if is_copied or not email.is_copy]
     emails = [email for email in emails if not _has_left(email.reader)]
     at_companies = {address_key(email.reader.email) for email in emails if email.reader.member_names}

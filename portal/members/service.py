@@ -70,7 +70,6 @@ from portal.members.registry.export import write_members_csv
 from portal.members.registry.importer import (
     ImportPlan,
     apply_import,
-    import_members,
     plan_import,
     save_import_columns,
 )
@@ -241,7 +240,6 @@ __all__ = [
     "hand_over",
     "has_expiring_authority",
     "has_pending_invitations",
-    "import_members",
     "include_merge_targets",
     "invite_person",
     "invite_referred_colleague",

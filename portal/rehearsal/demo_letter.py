@@ -149,7 +149,6 @@ def publish_demo_letter(at: datetime, house: Installation) -> None:
         round_id=round_.id,
         revision_digest=round_.revision_digest,
         frame_digest=round_.frame_digest,
-        ask_to_issue=False,
     )
     issue = scenario.seal_letter(staff, round_.letter_id, house)
     for task in db.read(tasks.list_unseen_tasks, staff):  # Otherwise the first page announces the sealing.

@@ -66,7 +66,6 @@ def countersign_letter(
     round_id: str,
     revision_digest: str,
     frame_digest: str,
-    ask_to_issue: bool = True,
     changes_digest: str | None = None,
     entries: str | None = None,
     translations: Mapping[str, str] | None = None,
@@ -77,7 +76,6 @@ def countersign_letter(
 
     *revision_digest* and *frame_digest* identify the text and frame that were displayed. The votes are
     recounted in the same transaction and the tally is stored in the evidence. Idempotent per officer.
-    After the last signature, staff are asked by email to issue the letter, unless *ask_to_issue* is False.
     *changes_digest* identifies the changes since closing that were displayed, if any were.
     *entries* is the manifest of the displayed signatories and works; the evidence records its digest.
     *translations* has the officer's ``latin_name`` and ``english_title`` (see `translate_officer`).
@@ -114,10 +112,7 @@ def countersign_letter(
     names, title = _get_printed_name_and_title(session, act, letter.languages)
     officer = translate_officer(session, act, names, title, translations or {})
     _insert_countersignature(session, act, view, officer, authority, entries, include_lists=include_lists)
-    if _complete_if_fully_signed(session, act, view, countersigning) and ask_to_issue:
-        emails.notify_staff(
-            session, act, template="signoffs/complete", round_=view, roles=(Role.case_manager,)
-        )
+    _complete_if_fully_signed(session, act, view, countersigning)
     return _to_countersigning_view(session, row)
 
 
@@ -287,12 +282,12 @@ def _get_printed_name_and_title(
 
 def _complete_if_fully_signed(
     session: Session, act: Actor, view: RoundView, countersigning: Countersigning
-) -> bool:
-    """Complete the countersigning and return True if enough officers have signed."""
+) -> None:
+    """Complete the countersigning if enough officers have signed."""
     query = sa.select(sa.func.count()).select_from(Countersignature)
     count = session.scalar(query.where(Countersignature.round_id == view.id)) or 0
     if count < view.officers_needed:
-        return False
+        return
     countersigning.state = transition(
         COUNTERSIGNING_TRANSITIONS,
         countersigning.state,
@@ -303,7 +298,6 @@ def _complete_if_fully_signed(
     session.flush()
     log.append(session, act, "signoffs:countersigning:completed", view.id, {"signatures": count})
     emails.cancel_countersign_requests(session, act, view)
-    return True
 
 
 def _to_countersigning_view(session: Session, row: Round) -> CountersigningView:

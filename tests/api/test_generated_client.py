@@ -24,6 +24,7 @@ from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from tests.api import scenario as api_scenario
 from tests.application import demo_after_issue
+from tests.support.issuing import issue_letter
 
 pytestmark = pytest.mark.integration
 
@@ -141,7 +142,7 @@ def test_generated_client_runs_campaign_from_import_to_response(portal, call):
         revision_digest=revision.digest,
         frame_digest=frame,
     )
-    scenario.issue_letter(
+    issue_letter(
         api_scenario.create_user(),
         draft.id,
         portal.extensions["rensho-house"],

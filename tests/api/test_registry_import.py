@@ -18,6 +18,7 @@ from portal.members.registry.importer import save_import_columns
 from tests.api import scenario
 from tests.bench.query_counter import count_queries
 from tests.conftest import make_actor
+from tests.support.member_import import import_members
 
 DIFFERENCE = "/api/v1/registry/difference"
 IMPORT = "/api/v1/registry/import"
@@ -194,7 +195,7 @@ def test_member_added_during_planning_fails_the_import_only_if_it_is_in_the_file
     api, monkeypatch, name, status
 ):
     body, staff = preview_body(api), make_actor(Role.case_manager)
-    run_before_writing(monkeypatch, lambda: db.run(members.import_members, staff, data=f"Company\n{name}"))
+    run_before_writing(monkeypatch, lambda: db.run(import_members, staff, data=f"Company\n{name}"))
     assert api.post(IMPORT, json=body).status_code == status
 
 

@@ -20,13 +20,14 @@ from portal.letters import supplements
 from portal.members import service as members
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
+from tests.support.issuing import issue_letter
 
 
 def finish_demo_campaign(app: Flask) -> None:
     """Approve, countersign, issue and publish the demo's letter, and add its correspondence."""
     installation, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
     letter_id, signers = approve_and_countersign()
-    issue = scenario.issue_letter(_staff(Role.case_manager), letter_id, installation, worker)
+    issue = issue_letter(_staff(Role.case_manager), letter_id, installation, worker)
     db.run(letters.publish_issue, _staff(Role.case_manager), issue_id=issue.id)
     _correspond(app, issue.id, signers[0])
     worker.drain(datetime.now(UTC))

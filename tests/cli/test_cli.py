@@ -33,6 +33,7 @@ from portal.worker import make_worker
 from tests.cli.runner import run_command
 from tests.conftest import make_actor
 from tests.rehearsal.files import rehearse, verify_offline, write_inputs
+from tests.support.issuing import issue_letter
 from tests.support.servers import ROOT, free_port, running_portal
 
 NO_DATABASE_MESSAGE = "to set up or upgrade the database"
@@ -68,7 +69,7 @@ def issued(tmp_path_factory: pytest.TempPathFactory) -> Path:
         officer = get_actor(email)
         digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
         db.run(signoffs.countersign_letter, officer, round_id=round_.id, **digests)
-    view = scenario.issue_letter(staff, round_.letter_id, installation, make_worker(installation))
+    view = issue_letter(staff, round_.letter_id, installation, make_worker(installation))
     assert len(view.editions) == 2
     out = data.parent / "files"
     out.mkdir()

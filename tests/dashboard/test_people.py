@@ -165,16 +165,17 @@ def test_colleagues_are_validated_limited_and_changed_only_by_staff(draft):
             change(draft, people.add_colleague, person=bad)
     for number in range(MAX_COLLEAGUES):
         change(draft, people.add_colleague, person=CompanyPerson(f"p{number}@company.example"))
-    for use_case in (people.add_colleague, people.choose_signer):
-        with pytest.raises(ValidationError):
-            change(draft, use_case, person=RIN)
+    with pytest.raises(ValidationError):
+        change(draft, people.add_colleague, person=RIN)
+    with pytest.raises(ValidationError):
+        change(draft, people.choose_signer, person=RIN, keep_copied=True)
     with pytest.raises(Forbidden):
         db.run(people.remove_person, replace(draft.staff, roles=frozenset()), member_id="0", email=EMAIL)
 
 
 def test_replaced_list_ends_only_those_left_out(app, vote, kana):
     change(vote, people.replace_colleagues, people=[KANA], contact_email=RIN.email)
-    change(vote, people.choose_signer, person=RIN)
+    change(vote, people.choose_signer, person=RIN, keep_copied=True)
     assert can_open(app, vote, kana)
     change(vote, people.replace_colleagues, people=[], contact_email=RIN.email)
     assert not can_open(app, vote, kana)

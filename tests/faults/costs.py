@@ -25,6 +25,7 @@ from portal.drafting.wizard import examples
 from portal.rehearsal import scenario
 from tests.faults.clients import APPROVE, cookie_for, hidden_fields
 from tests.faults.coalition import WORKS, Coalition, acting, build_coalition, open_node_app
+from tests.support.issuing import issue_letter
 from tests.support.sessions import next_code
 
 TITLES = 20_000
@@ -105,7 +106,7 @@ def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:
     meter.of(
         "a letter, sealed and announced",
         len(coalition.letters),
-        lambda: scenario.issue_letter(staff, next(letters), installation, worker),
+        lambda: issue_letter(staff, next(letters), installation, worker),
     )
 
 

@@ -9,13 +9,11 @@ import jinja2
 import pytest
 from jinja2 import meta, nodes
 
-from portal import db
 from portal.config import ROOT
 from portal.core.i18n.dates import DateStyle
 from portal.notifications import mailer, outbox
 from portal.notifications.content import rendering
 from portal.notifications.declarations import EMAILS
-from portal.notifications.delivery import deliver_due
 from portal.signoffs.rounds.progress import Milestone
 
 TIME = "2026-11-20T09:00:00+00:00"
@@ -76,17 +74,6 @@ def test_email_renders_in_both_languages(name):
 
 def test_only_urgent_emails_have_a_lifetime():
     assert set(outbox.SECRET_LIFETIMES) <= outbox.URGENT_TEMPLATES, "the queue expires only urgent emails"
-
-
-def test_undeclared_template_of_another_program_is_delivered(database, inbox, staff, tmp_path, monkeypatch):
-    (tmp_path / "own.txt").write_text("Subject: Annual dues\n\nPlease pay.\n")
-    monkeypatch.setattr(rendering, "TEMPLATES", tmp_path)
-    monkeypatch.setattr(rendering, "_get_environment", rendering._get_environment.__wrapped__)
-    db.run(
-        outbox.enqueue_message, staff, key="1", to="a@aoba.example", language="en", template="own", context={}
-    )
-    deliver_due(staff.at)
-    assert [message.state for message in db.read(outbox.list_messages, staff)[0]] == ["sent"]
 
 
 SENDER = re.compile(r"\b_?(notify_\w+|\w+_email|email_company|(enqueue|build)_message|_queue|Message)\(")
@@ -171,7 +158,7 @@ def test_every_queued_email_is_declared(uses):
 
 
 def test_every_declared_email_is_queued(uses):
-    retired = {"signoffs/carried"}  # An earlier release may have queued it.
+    retired = {"signoffs/carried", "signoffs/complete"}  # An earlier release may have queued them.
     assert not set(EMAILS) - retired - {use.name for use in uses}, (
         "no call that matches SENDER names these emails"
     )

@@ -8,10 +8,11 @@ from portal import db
 from portal.drafting.wizard.service import get_wizard_state
 from portal.members import service as members
 from portal.members.names import sort_members
-from portal.members.registry.importer import import_members, plan_import
+from portal.members.registry.importer import plan_import
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.recipient_language import choose_recipient_language
 from tests.sending.review_page import open_review, press, site  # noqa: F401 - site is a fixture
+from tests.support.member_import import import_members
 from tests.support.scenarios.signers_page import enter_signers
 
 

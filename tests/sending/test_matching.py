@@ -12,7 +12,6 @@ from portal.campaigns.service import invite_members
 from portal.core.errors import ValidationError
 from portal.lib.company_names import get_base_key, list_similarity_keys
 from portal.members import service as members
-from portal.members.registry.importer import import_members
 from portal.sending import service as sending
 from portal.sending.matching import build_member_row, inspect_signers, match_signers
 from portal.sending.signers import Signer
@@ -21,6 +20,7 @@ from portal.signoffs.rounds.frame import list_issuer_ids
 from tests.bench.query_counter import count_queries
 from tests.sending.link_visitor import JANE, Visitor, read_mail
 from tests.sending.review_page import site  # noqa: F401 - a fixture
+from tests.support.member_import import import_members
 from tests.support.sessions import restore_step_up
 
 

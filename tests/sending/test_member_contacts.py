@@ -20,6 +20,7 @@ from portal.sending.signers import Signer
 from portal.signoffs.requests import service as requests
 from tests.conftest import make_actor
 from tests.sending.link_visitor import JANE, read_mail
+from tests.support.member_import import import_members
 from tests.support.scenarios.voting_site import Site
 
 BOB, EVE = "bob@acme.example", "eve@acme.example"
@@ -28,7 +29,7 @@ LINE = f"Acme, Inc., Bob Ray, Director, {BOB}"
 
 def import_list(act, data=LINE):
     plan = db.read(members.plan_import, act, data=data)
-    return db.run(members.import_members, act, data=data, shown=plan.digest)
+    return db.run(import_members, act, data=data, shown=plan.digest)
 
 
 def load_contact(member_id):

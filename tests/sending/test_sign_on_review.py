@@ -174,7 +174,7 @@ def test_requests_survive_closing_and_join_a_supplement_after_issue(app, desk):
     assert "Supporter" in page.partition("Signatories (")[2]
     assert "2 requests to sign that have not been reviewed" in page
     digests = {"revision_digest": desk.round.revision_digest, "frame_digest": desk.round.frame_digest}
-    db.run(signoffs.countersign_letter, desk.staff, round_id=desk.round.id, ask_to_issue=False, **digests)
+    db.run(signoffs.countersign_letter, desk.staff, round_id=desk.round.id, **digests)
     assert "Accept selected" not in desk.status(app)
     with pytest.raises(Conflict, match="afterwards as late signers"):
         desk.accept([late])

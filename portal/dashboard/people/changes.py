@@ -117,7 +117,7 @@ def choose_signer(
     member_id: str,
     person: CompanyPerson,
     passing: Passing,
-    keep_copied: bool | None = None,
+    keep_copied: bool,
 ) -> None:
     """Make *person* the signer, also of the chosen letters. A colleague who had them stays copied."""
     _lock_cases(session, act, member_id)

@@ -174,7 +174,6 @@ def countersign_and_issue(
         round_id=round_id,
         revision_digest=revision_digest,
         frame_digest=frame_digest,
-        ask_to_issue=False,
         changes_digest=changes_digest,
         entries=entries,
         translations=translations,

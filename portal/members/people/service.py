@@ -126,31 +126,23 @@ def remove_person(
 
 
 def choose_signer(
-    session: Session, act: Actor, *, member_id: str, person: CompanyPerson, keep_copied: bool | None = None
+    session: Session, act: Actor, *, member_id: str, person: CompanyPerson, keep_copied: bool
 ) -> None:
     """Make a person the signer of future letters, and also the contact if the company has none.
 
-    *keep_copied* says whether the former signer is a colleague afterwards. If it is None, the person replaces
-    the contact, who becomes a colleague unless staff had already replaced them.
+    *keep_copied* says whether the former signer is a colleague afterwards.
     Letters that have been sent keep their signers.
     """
-    member, colleagues = _lock_people(session, act, member_id)
-    person, contact = clean_person(person), get_contact(member_view(member))
+    _member, colleagues = _lock_people(session, act, member_id)
+    person = clean_person(person)
     key, former = address_key(person.email), signers.find_company_signer(session, member_id)
-    replaces_contact = keep_copied is None and not appointments.is_former_signer(
-        session, member_id, member.contact_email
-    )
-    if replaces_contact:
-        former, keep_copied = contact, True
     if former and (former_key := address_key(former.email)) != key:
         appointments.dismiss_signer(session, member_id, former.email)
         if keep_copied and former_key not in colleagues:
             _require_room(len(colleagues.keys() - {key}) + 1)
             _store_colleague(session, act, member_id, former)
-        elif keep_copied is False and former_key in colleagues:
+        elif not keep_copied and former_key in colleagues:
             session.delete(colleagues[former_key])
-    if replaces_contact:
-        _store_contact(session, act, member, person)
     fill_vacancy(session, act, member_id=member_id, person=person)
 
 

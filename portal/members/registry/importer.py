@@ -265,26 +265,14 @@ def save_import_columns(
     save_columns(session, MEMBERS_SCHEMA.name, columns, header)
 
 
-def import_members(
-    session: Session,
-    act: Actor,
-    *,
-    data: bytes | str,
-    shown: str | None = None,
-    choices: ImportChoices | None = None,
+def apply_import(
+    session: Session, act: Actor, *, plan: ImportPlan, shown: str | None
 ) -> tuple[MemberView, ...]:
-    """Import a file atomically and return the members that were created or updated.
+    """Apply a plan that was made from the registry as it is now, and return the members that it changed.
 
     *shown* is the digest of the previewed plan; without it, members can only be added. Raises
     `StaleDataError` if the plan has changed, and `ValidationError` with the line and column of every error.
     """
-    return apply_import(session, act, plan=plan_import(session, act, data=data, choices=choices), shown=shown)
-
-
-def apply_import(
-    session: Session, act: Actor, *, plan: ImportPlan, shown: str | None
-) -> tuple[MemberView, ...]:
-    """Apply a plan that was made from the registry as it is now. See `import_members`."""
     require_permission(act, Permission.member_import)
     if plan.problems:
         raise ValidationError(plan.problems)

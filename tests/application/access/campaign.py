@@ -43,6 +43,7 @@ from portal.signoffs.offline.validation import OfflineAnswerSource
 from portal.signoffs.requests import service as requests
 from portal.tasks import service as tasks
 from portal.works import service as works
+from tests.support.issuing import issue_letter
 from tests.support.read_confirmations import store_read_confirmation
 from tests.support.scenarios.corrections import load_texts, propose_texts
 
@@ -432,7 +433,7 @@ def _add_issued_letters(
     """Add a published letter and a sealed one that a member could still join. Return the first's ID."""
     installation, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
     sealed, published = (
-        scenario.issue_letter(staff, _countersigned(staff, signers, campaign_id, brief), installation, worker)
+        issue_letter(staff, _countersigned(staff, signers, campaign_id, brief), installation, worker)
         for signers in (actors[:1], actors)
     )
     db.run(letters.publish_issue, staff, issue_id=published.id)

@@ -43,6 +43,7 @@ from portal.signoffs.requests import endings
 from portal.signoffs.requests import service as requests
 from tests.letters.histories.people_model import SIGNER, Draft, Place
 from tests.letters.histories.people_signers import CheckedSigners, to_person
+from tests.support.member_import import import_members
 from tests.support.scenarios.office import LETTER
 
 ADDRESSES = [f"{name}@group.example" for name in ("ana", "ben", "cho", "dev", "eva", "fay")]
@@ -232,7 +233,7 @@ class PeopleMachine(CheckedSigners):
 
     def import_sheet(self, data: str) -> None:
         plan = db.read(importer.plan_import, self.staff, data=data)
-        self.require(importer.import_members, self.staff, data=data, shown=plan.digest)
+        self.require(import_members, self.staff, data=data, shown=plan.digest)
 
     @step
     def import_contacts(self) -> None:

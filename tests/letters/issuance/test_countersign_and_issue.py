@@ -60,7 +60,6 @@ def test_last_countersignature_issues_once_and_advances_the_campaign_stage(scena
     assert sign_and_issue(scenario, installation) is None
     issue = sign_and_issue(scenario, installation, scenario.officers[1])
     assert sign_and_issue(scenario, installation, scenario.officers[1]).id == issue.id
-    assert not list_mail("signoffs/complete")
     assert db.read(campaigns.get_campaign, scenario.staff, scenario.campaign_id).stage == "letter"
 
 

@@ -9,6 +9,7 @@ from portal.lib.tables.headings import normalize_header
 from portal.members import service as members
 from portal.members.registry.spreadsheet import read_members_csv
 from tests.conftest import make_actor
+from tests.support.member_import import import_members
 
 STAFF = make_actor(Role.case_manager)
 IDA = "ida@otter.example"
@@ -79,7 +80,7 @@ def test_second_person_and_missing_company_are_reported():
 def test_second_import_updates_the_member_without_mixing_people(database, text, expected):
     for data in ("slug,name_en,name_ja\no,Otter,かわうそ映画", SHEET, text):
         plan = db.read(members.plan_import, STAFF, data=data)
-        db.run(members.import_members, STAFF, data=data, shown=plan.digest)
+        db.run(import_members, STAFF, data=data, shown=plan.digest)
     (member,) = db.read(members.list_members, STAFF)
     assert get_contact(member) == expected
     assert get_contact(read_members_csv(members.write_members_csv([member])).rows[0]) == expected

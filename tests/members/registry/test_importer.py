@@ -7,6 +7,7 @@ from portal.core.errors import StaleDataError, ValidationError
 from portal.core.permissions import Role
 from portal.members import service as members
 from tests.conftest import make_actor
+from tests.support.member_import import import_members
 
 pytestmark = pytest.mark.both_databases
 
@@ -20,7 +21,7 @@ def plan(text: str):
 
 
 def run_import(text: str, shown: str | None = None):
-    return db.run(members.import_members, STAFF, data=text.encode(), shown=shown)
+    return db.run(import_members, STAFF, data=text.encode(), shown=shown)
 
 
 def test_member_import_changes_only_columns_in_file(database):

@@ -21,6 +21,7 @@ from portal.members.registry.applying import store_review
 from portal.members.registry.membership import set_has_left
 from portal.members.registry.review import Decisions, review_import
 from tests.conftest import make_actor
+from tests.support.member_import import import_members
 from tests.support.tiers import SOAK
 
 pytestmark = pytest.mark.usefixtures("database")
@@ -114,7 +115,7 @@ def test_program_cannot_give_a_member_the_name_of_another():
     data = b"Code,Company\n2,Birch Limited"
     with pytest.raises(ValidationError):
         db.run(
-            members.import_members,
+            import_members,
             STAFF,
             data=data,
             shown=db.read(members.plan_import, STAFF, data=data).digest,
@@ -315,7 +316,7 @@ def test_page_ignores_row_numbers_unless_they_are_the_stored_codes():
     assert preview(text).report.fields == (None, "name_en")
     assert preview(text.replace("2", "307")).report.fields == ("slug", "name_en")
     db.run(
-        members.import_members,
+        import_members,
         STAFF,
         data=text.encode(),
         shown=db.read(members.plan_import, STAFF, data=text.encode()).digest,

@@ -11,6 +11,7 @@ from portal.members import service as members
 from portal.members.dto import original_language
 from tests.conftest import make_actor
 from tests.members.conftest import ASSOCIATION, AT, make_member
+from tests.support.member_import import import_members
 
 STAFF = make_actor(Role.case_manager, Role.administrator, at=AT)
 
@@ -90,15 +91,15 @@ CSV = (
 
 @pytest.mark.variation
 def test_repeated_member_import_adds_only_new_rows(database):
-    assert len(db.run(members.import_members, STAFF, data=CSV.encode())) == 2
-    assert db.run(members.import_members, STAFF, data=CSV.encode()) == ()
+    assert len(db.run(import_members, STAFF, data=CSV.encode())) == 2
+    assert db.run(import_members, STAFF, data=CSV.encode()) == ()
     extended = CSV + "c,C Inc.,,,film,US,\n"
-    assert [view.slug for view in db.run(members.import_members, STAFF, data=extended.encode())] == ["c"]
+    assert [view.slug for view in db.run(import_members, STAFF, data=extended.encode())] == ["c"]
 
 
 def test_member_import_with_invalid_row_creates_nothing(database):
     with pytest.raises(ValidationError) as caught:
-        db.run(members.import_members, STAFF, data=(CSV + "c,,,,film,US,\n").encode())
+        db.run(import_members, STAFF, data=(CSV + "c,,,,film,US,\n").encode())
     assert caught.value.problems[0].where == "line 4, column name_en"
     assert db.read(members.list_members, STAFF) == ()
 
@@ -112,7 +113,7 @@ def test_manager_reads_only_own_member_and_auditor_cannot_create_members(databas
     with pytest.raises(Forbidden):
         db.read(members.list_members, manager)
     with pytest.raises(Forbidden):
-        db.run(members.import_members, manager, data=CSV.encode())
+        db.run(import_members, manager, data=CSV.encode())
     with pytest.raises(Forbidden):
         db.run(
             members.create_member,

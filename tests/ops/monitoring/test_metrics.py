@@ -100,7 +100,10 @@ def test_metrics_report_requests_use_cases_queues_and_checks(app):
         increase("rensho_request_seconds_bucket", method="POST", route="/reset", status="303", le="+Inf") == 1
     )
     assert increase("rensho_request_seconds_count", method="GET", route="/reset/<token>", status="404") == 1
-    assert increase("rensho_use_cases_total", use_case="identity.people.service.create_person", outcome="done") == 1
+    assert (
+        increase("rensho_use_cases_total", use_case="identity.people.service.create_person", outcome="done")
+        == 1
+    )
     label = "tests.ops.monitoring.test_metrics.test_metrics_report_requests_use_cases_queues_and_checks"
     assert increase("rensho_use_cases_total", use_case=label, outcome="not-found") == 1
     assert value(samples, "rensho_queue_waiting", queue="jobs") == 2  # One job sends the reset link.

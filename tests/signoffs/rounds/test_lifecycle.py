@@ -643,7 +643,6 @@ def test_each_round_event_queues_expected_emails(scenario):
         ("signoffs/reserved", 1),
         ("signoffs/carried", 0),
         ("signoffs/countersign", 2),
-        ("signoffs/complete", 1),
     ]:
         assert rows.count(template) == count, template
 

@@ -70,7 +70,7 @@ class Desk:
 
     def seal(self, app, view):
         digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
-        db.run(signoffs.countersign_letter, self.staff, round_id=view.id, ask_to_issue=False, **digests)
+        db.run(signoffs.countersign_letter, self.staff, round_id=view.id, **digests)
         scenario.seal_letter(self.staff, view.letter_id, app.extensions["rensho-house"])
 
     def resend(self, *edits):
