@@ -6,6 +6,7 @@ from pathlib import Path
 
 from portal import db
 from portal.members import service as members
+from portal.privacy.retention import CONFIGURABLE_RULES
 from tests.application.small_app import client_of, submit
 from tests.signoffs.scenario import build_scenario
 
@@ -43,7 +44,8 @@ def test_retention_export_and_erasure_pages_work_for_permitted_roles(app, caplog
     }
 
     save_page("periods", administrator.get(periods))
-    days = {"kept_sessions": "2", "kept_account_events": "45", "kept_files": "3", "kept_invitations": "90"}
+    days = {rule.setting: rule.choice[0] for rule in CONFIGURABLE_RULES if rule.setting != "kept_mails"}
+    days["kept_account_events"] = 45
     assert submit(administrator, periods, kept_mails="3", **days).status_code == 422
     digest = db.read(members.find_association, scenario.staff).digest
     response = submit(administrator, periods, kept_mails="400", **days, shown=digest)

@@ -228,9 +228,3 @@ def test_open_signers_page_does_not_undo_corrections(app, office, acme, is_in_ta
     assert "Apex Ltd" in click(staff, page, "Continue", picked=acme).text
     (signer,) = db.read(sending.list_signers, office.staff, letter_id=office.letter.id)
     assert (signer.member_id, signer.name, signer.title, signer.email) == (acme, *contact.values())
-
-
-@pytest.mark.variation
-def test_older_client_changes_to_a_nameless_signer_at_once(app, office, acme):
-    path = f"/rounds/{office.send(LINE).id}/signers/{acme}"
-    Site(app, office).post(office.staff, path, 303, email="legal@acme.example", checked="")

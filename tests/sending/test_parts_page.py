@@ -21,7 +21,7 @@ from portal.members import service as members
 from portal.sending import service as sending
 from tests.drafting.letters import FINISHED
 from tests.sending.review_page import site  # noqa: F401  # a fixture
-from tests.sending.secretary import NEW, Secretary
+from tests.sending.secretary import Secretary
 from tests.support.scenarios.office import LETTER
 
 
@@ -132,11 +132,6 @@ def test_back_keeps_the_editors_text_but_no_detected_value(user):
 def test_expired_upload_must_be_chosen_again(user):
     user.start(start="upload", file=upload(FINISHED)).submit(422, staged_file=f"sha256:{'0' * 64}")
     assert "Upload it again." in user.page
-
-
-def test_older_client_skips_parts_page_and_editor_shows_import_notice(site, office):  # noqa: F811  # the imported fixture
-    signers = site.post(office.staff, NEW, addressee="Ministry", text=FINISHED).location
-    assert "<q>4 May 2026</q>" in site.get(office.staff, signers.replace("signers", "edit"))
 
 
 @pytest.mark.variation

@@ -50,7 +50,7 @@ def test_unprinted_subject_is_part_of_what_is_signed(app, office, user, visit): 
 
 @pytest.mark.variation
 @pytest.mark.parametrize(("style", "line"), [("re", "# Locks {.re}"), (None, "# Locks")])
-def test_subject_is_printed_if_staff_ask_or_an_older_page_gave_it(user, style, line):
+def test_subject_is_printed_in_the_chosen_style(user, style, line):
     text = user.start(text=TEXT).submit(subject="Locks", subject_style=style).read_letter()[1]
     assert text.splitlines()[0] == line
 

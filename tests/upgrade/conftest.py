@@ -62,7 +62,9 @@ def issue_round(app, baseline, api, campaign_id, round_id):
     path = f"/campaigns/{campaign_id}/issues"
     earlier = {issue["id"] for issue in api.read_resource(path)}
     staff = sign_in(app, baseline, "staff").open_page(f"/rounds/{round_id}")
-    staff.press_button("Countersign and issue", password=baseline.manifest["password"])
+    staff.press_button(
+        "Countersign and issue", password=baseline.manifest["password"], accept_empty_annex="y"
+    )
     run_command(app, "worker", "--once")
     (issue_id,) = {issue["id"] for issue in api.read_resource(path)} - earlier
     return lambda name: staff.download_file(f"/issues/{issue_id}/{name}")

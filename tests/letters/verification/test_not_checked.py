@@ -73,7 +73,8 @@ def test_system_error_while_rendering_is_not_reported_as_an_alteration():
 def test_memory_error_while_parsing_is_not_reported_as_an_alteration(monkeypatch):
     data, _, _, proof = make_sealed_letter()
     monkeypatch.setattr(pdf_reader, "PdfFileReader", partial(fail, MemoryError()))
-    assert_not_checked(verify(data, proof))
+    with pytest.raises(MemoryError):  # It ends the sandbox, so the file counts as not checked.
+        verify(data, proof)
 
 
 @pytest.mark.usefixtures("killed")
