@@ -1,0 +1,1 @@
+"""The jobs of ``test_jobs.py``, one module for each subject."""

@@ -1,0 +1,41 @@
+"""Accepting every default gives the right result, on a page and through the API or a command.
+
+A job is a class in ``jobs``. It is built from the test's request, which supplies its fixtures. ``by_page``
+and ``by_program`` each do the job with only the required input, and ``check`` asserts the same result of
+both. A job that only a person can do has no ``by_program``.
+"""
+
+import pytest
+
+JOBS = [
+    # Editions
+
+    # The roll
+
+    # Imports
+
+    # Names
+
+    # API defaults
+
+    # Exports and salts
+
+    # Restoring
+
+    # Accounts
+]
+
+
+@pytest.mark.parametrize(
+    ("job", "way"),
+    [
+        pytest.param(job, way, id=f"{job.__name__}-{way}")
+        for job in JOBS
+        for way in ("by_page", "by_program")
+        if hasattr(job, way)
+    ],
+)
+def test_default_result_is_right(request, job, way):
+    attempt = job(request)
+    getattr(attempt, way)()
+    attempt.check()
