@@ -24,6 +24,7 @@ from portal.signoffs.voiding.service import review_approvals
 from tests.signoffs.requests.conftest import draft, vote
 from tests.signoffs.requests.helpers import EMAIL, client_with, latest_token, send_request, start_code_session
 from tests.signoffs.requests.test_mailbox import update
+from tests.support.scenarios.renames import run_jobs
 from tests.support.sessions import client_for
 
 __all__ = ["draft", "vote"]
@@ -299,3 +300,29 @@ def test_add_signer_suggests_only_a_contact_without_an_address(app, draft, addre
 
     listed = db.read(list_people, draft.staff, member_id=member_id)
     assert [entry.person for entry in listed if entry.is_signer] == [expected]
+
+
+@pytest.mark.parametrize("is_contact", [pytest.param(True, marks=pytest.mark.variation), False])
+def test_new_signer_at_the_same_mailbox_gets_a_new_request(app, vote, is_contact):
+    if is_contact:
+        make_kana_contact(vote)
+    else:
+        change(vote, people.choose_signer, person=KANA, keep_copied=False)
+    old_token = send_request(vote)
+    path = f"/members/{vote.member_ids[0]}/people/signer"
+    post_form(client_for(app, vote.staff.person_id), path, "email", name=RIN.name, email=EMAIL)
+    run_jobs(vote.staff.at)
+    (held,) = entries(vote)[EMAIL].cases
+    assert (held.person.name, held.signs, entries(vote)[EMAIL].is_signer) == (RIN.name, True, True)
+    assert app.test_client().get(f"/sign/{old_token}").status_code == 404
+    assert app.test_client().get(f"/sign/{latest_token()}").status_code == 200
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(("name", "is_replaced"), [(RIN.name, True), ("", True), ("kana  MORI", False)])
+def test_another_contact_name_ends_the_mailboxs_requests(app, vote, kana, name, is_replaced):
+    member = change(vote, members.get_member)
+    row = replace(members.MemberRow.from_view(member), contact_name=name)
+    change(vote, members.edit_member, row=row, shown=member.digest)
+    assert can_open(app, vote, kana) != is_replaced
+    assert entries(vote)[EMAIL].is_signer

@@ -17,6 +17,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.dashboard.people.listing import PersonEntry, list_people
 from portal.identity.people.email_addresses import address_key
+from portal.members.authority_rules import is_same_person_name
 from portal.members.invitations.contacts import has_contact_invitation, invite_corrected_contact
 from portal.members.member_merge import list_company_ids
 from portal.members.people import service as people
@@ -87,11 +88,11 @@ def list_open_cases(
     If the company's signer has or was offered an account, their closed cases are included, because they
     would keep the account for those.
     """
-    return _list_cases(session, act, member_id, email, find_company_signer(session, member_id))
+    return _list_cases(session, act, member_id, CompanyPerson(email), find_company_signer(session, member_id))
 
 
 def _list_cases(
-    session: Session, act: Actor, member_id: str, email: str, former: CompanyPerson | None
+    session: Session, act: Actor, member_id: str, person: CompanyPerson, former: CompanyPerson | None
 ) -> dict[str, overview.SignerView]:
     key = address_key(former.email) if former and needs_step_up(session, member_id, former.email) else None
     stages = [stage for stage in holders.list_asked_stages(session, member_id) if stage.is_open(act.at)]
@@ -106,7 +107,9 @@ def _list_cases(
     return {
         campaign_id: view
         for campaign_id, view in cases.items()
-        if view.request is None or address_key(view.request.email) != address_key(email)
+        if view.request is None
+        or address_key(view.request.email) != address_key(person.email)
+        or (view.request.name and person.name and not is_same_person_name(view.request.name, person.name))
     }
 
 
@@ -125,8 +128,10 @@ def choose_signer(
     people.choose_signer(session, act, member_id=member_id, person=person, keep_copied=keep_copied)
     retire_signer(session, act, member_id, former, passing.account_choice)
     copied = {address_key(one.email) for one in list_colleagues(session, [member_id]).get(member_id, ())}
-    for campaign_id, view in _list_cases(session, act, member_id, person.email, former).items():
-        if campaign_id in passing.campaign_ids:
+    for campaign_id, view in _list_cases(session, act, member_id, person, former).items():
+        # The person could otherwise sign under the name of the mailbox's former reader.
+        has_same_mailbox = view.request and address_key(view.request.email) == address_key(person.email)
+        if campaign_id in passing.campaign_ids or has_same_mailbox:
             succession.replace_signers(
                 session,
                 act,

@@ -19,7 +19,7 @@ from portal.members.people.colleagues import CompanyPerson
 def store_signer(session: Session, member: Member, person: CompanyPerson) -> None:
     """Make *person* the locked member's signer. Its contact needs no appointment."""
     key = address_key(person.email)
-    session.execute(sa.delete(FormerSigner).filter_by(member_id=member.id, email_key=key))
+    clear_dismissal(session, member.id, person.email)
     session.execute(sa.delete(Appointee).filter_by(member_id=member.id))
     if key != address_key(member.contact_email) or person.name not in {"", member.contact_name}:
         session.execute(sa.insert(Appointee).values(member_id=member.id, email_key=key, **vars(person)))
@@ -35,6 +35,12 @@ def has_appointee(session: Session, member_id: str) -> bool:
     return session.scalar(sa.select(Appointee.member_id).filter_by(member_id=member_id)) is not None
 
 
+def get_appointee_name(session: Session, member_id: str, email: str) -> str:
+    """Return the name of the member's appointee if they have this address, or ""."""
+    query = sa.select(Appointee.name).filter_by(member_id=member_id, email_key=address_key(email))
+    return session.scalar(query) or ""
+
+
 def clear_appointee(session: Session, member_id: str, email: str) -> None:
     """Clear the member's appointee if they have this address."""
     session.execute(sa.delete(Appointee).filter_by(member_id=member_id, email_key=address_key(email)))
@@ -45,6 +51,11 @@ def dismiss_signer(session: Session, member_id: str, email: str) -> None:
     clear_appointee(session, member_id, email)
     session.add(FormerSigner(id=new_id(), member_id=member_id, email_key=address_key(email)))
     session.flush()
+
+
+def clear_dismissal(session: Session, member_id: str, email: str) -> None:
+    """Let the address be the member's signer by default again."""
+    session.execute(sa.delete(FormerSigner).filter_by(member_id=member_id, email_key=address_key(email)))
 
 
 def is_former_signer(session: Session, member_id: str, email: str) -> bool:
@@ -58,8 +69,7 @@ def move_signer_status(session: Session, member: Member, former_email: str) -> N
     if is_former_signer(session, member.id, former_email):
         dismiss_signer(session, member.id, member.contact_email)
     else:
-        key = address_key(member.contact_email)
-        session.execute(sa.delete(FormerSigner).filter_by(member_id=member.id, email_key=key))
+        clear_dismissal(session, member.id, member.contact_email)
 
 
 @db.cached_query

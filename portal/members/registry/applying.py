@@ -105,9 +105,6 @@ def _apply_with_contact(
 ) -> None:
     """Update a member whose contact signs."""
     signer, row = review.signer, _with_signer(row, review)
-    if any(one.renames_signer and one.role.value == "signs" for one in review.entries):
-        # Another person now reads that mailbox, so the former one's requests must not sign.
-        end_access(session, act, member.id, member.contact_email, pass_to_contact=True)
     if get_member_cells(row) != get_member_cells(member):
         colleagues = review.copied if review.has_changes else None
         update_member(session, act, member, row, colleagues=colleagues, contact_signs=True, about=about)

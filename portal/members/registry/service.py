@@ -18,6 +18,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
 from portal.jobs import queue
+from portal.members.authority_rules import is_same_person_name
 from portal.members.dto import AssociationView, MemberView, RollMember, original_language
 from portal.members.invitations.revocation import revoke_outdated_invitations
 from portal.members.models import Association, Colleague, Member, MemberKind, Merged
@@ -245,8 +246,9 @@ def edit_member(
     """Update a member. *shown* is the digest that the form displayed.
 
     A new contact address ends the former one's access, and receives its letters. The new contact also becomes
-    the signer, unless *is_correction*, which by default means that the name is the same. See
-    `create_member` for *require_reading*, and `end_access` for *about*.
+    the signer, unless *is_correction*, which by default means that the name is the same. Another name at the
+    same address gets new requests, unless *is_correction*. See `create_member` for *require_reading*, and
+    `end_access` for *about*.
     """
     require_permission(act, Permission.member_edit)
     _validate_row(row, require_reading=require_reading)
@@ -271,8 +273,8 @@ def edit_member(
         is_correction = bool(row.contact_name) and row.contact_name == member.contact_name
     if is_new_address or row.contact_name not in {None, member.contact_name}:
         member.contact_changed_at = act.at
-    if row.contact_name not in {None, "", member.contact_name}:  # It replaces another name at that mailbox.
-        appointments.clear_appointee(session, member_id, row.contact_email)
+    if row.contact_name not in {None, member.contact_name}:
+        _rename_contact(session, act, member, row, ends_access=not (is_new_address or is_correction))
     for name, value in _to_column_values(row).items():
         setattr(member, name, value)
     if is_new_address:
@@ -284,6 +286,24 @@ def edit_member(
     session.flush()
     log.append(session, act, "members:member:edited", member.id, {"names": dict(member.names)})
     return member_view(member)
+
+
+def _rename_contact(
+    session: Session, act: Actor, member: Member, row: validation.MemberRow, *, ends_access: bool
+) -> None:
+    """Replace the name at the contact's mailbox. With *ends_access*, another person gets new requests."""
+    name, email = row.contact_name or "", row.contact_email
+    appointed = appointments.get_appointee_name(session, member.id, email)
+    if name:
+        appointments.clear_appointee(session, member.id, email)
+    elif appointed:  # They still read the mailbox.
+        return
+    former = appointed or member.contact_name
+    if ends_access and email and former and not is_same_person_name(former, name):
+        was_dismissed = appointments.is_former_signer(session, member.id, email)
+        end_access(session, act, member.id, email, pass_to_contact=True)
+        if not was_dismissed:  # The mailbox keeps its role.
+            appointments.clear_dismissal(session, member.id, email)
 
 
 def _replace_contact(
