@@ -1,8 +1,8 @@
 """Enrol and remove second factors: passkeys, an authenticator app (TOTP) and recovery codes.
 
 Adding or removing a factor requires step-up authentication, is logged, and is reported to the user by email.
-Removing one also revokes the user's other sessions. Emailed codes are not offered as a factor, because anyone
-who can read the mailbox can also reset the password (NIST SP 800-63B-4 §3.1.3.1).
+Removing or replacing one also revokes the user's other sessions. Emailed codes are not offered as a factor,
+because anyone who can read the mailbox can also reset the password (NIST SP 800-63B-4 §3.1.3.1).
 """
 
 from __future__ import annotations
@@ -259,7 +259,7 @@ def _require_factor_change(act: Actor) -> str:
 
 
 def set_up_app(session: Session, act: Actor, *, token: str, offer: FactorOffer, code: str) -> SessionGrant:
-    """Store the offered TOTP secret if *code* matches it, replacing any previous secret.
+    """Store the offered TOTP secret if *code* matches it. Replacing a secret revokes the other sessions.
 
     The session identified by *token* gains the new factor and gets a new token. Raises `ValidationError` if
     the code is not current, or `StepUpRequiredError`.
@@ -275,11 +275,14 @@ def set_up_app(session: Session, act: Actor, *, token: str, offer: FactorOffer, 
                 )
             ]
         )
+    grant = rotate_session(session, act, token=token, factors=[Factor(FactorKind.totp, act.at)])
+    if session.get(Totp, person_id) is not None:
+        _revoke_other_sessions(session, act, person_id, grant.session_id)
     store_totp_secret(session, act, person_id=person_id, secret=offer.secret, step=step)
     store_recovery_codes(session, act, person_id=person_id, recovery=offer.recovery)
     log.append(session, act, "identity:factor:added", new_id(), {"kind": "totp"})
     notify_factor_event(session, act, person_id=person_id, what="app_added")
-    return rotate_session(session, act, token=token, factors=[Factor(FactorKind.totp, act.at)])
+    return grant
 
 
 def store_totp_secret(session: Session, act: Actor, *, person_id: str, secret: str, step: int = 0) -> None:
@@ -348,10 +351,14 @@ def _finish_factor_removal(
     session.flush()
     if not enrolled_factors(session, person_id).has_second_factor:
         session.execute(sa.delete(RecoveryCode).where(RecoveryCode.person_id == person_id))
+    _revoke_other_sessions(session, act, person_id, session_id)
+    log.append(session, act, "identity:factor:removed", subject, {"kind": kind})
+
+
+def _revoke_other_sessions(session: Session, act: Actor, person_id: str, session_id: str | None) -> None:
     revoke_matching_sessions(
         session, act, SignInSession.person_id == person_id, SignInSession.id != session_id
     )
-    log.append(session, act, "identity:factor:removed", subject, {"kind": kind})
 
 
 # --- Recovery codes ---
@@ -368,8 +375,8 @@ def store_recovery_codes(session: Session, act: Actor, *, person_id: str, recove
     log.append(session, act, "identity:recovery:made", new_id(), {"count": len(hashes)})
 
 
-def renew_recovery_codes(session: Session, act: Actor) -> FactorOffer:
-    """Replace the recovery codes with ten new ones, shown only once.
+def renew_recovery_codes(session: Session, act: Actor, *, session_id: str | None = None) -> FactorOffer:
+    """Replace the recovery codes with ten new ones, shown only once. Revoke every session but *session_id*.
 
     Raises `StepUpRequiredError` or `Conflict`.
     """
@@ -378,6 +385,7 @@ def renew_recovery_codes(session: Session, act: Actor) -> FactorOffer:
         raise Conflict(msg("Set up two-step verification before creating recovery codes."))
     codes = totp.new_recovery_codes()
     store_recovery_codes(session, act, person_id=person_id, recovery=codes)
+    _revoke_other_sessions(session, act, person_id, session_id)
     notify_factor_event(session, act, person_id=person_id, what="codes_made")
     return _build_offer(person_id, "", codes)
 

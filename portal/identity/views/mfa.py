@@ -195,6 +195,7 @@ def _render_factor_setup(
         "identity/second_factor.html",
         form=form,
         offer=offer,
+        has_app=db.read(identity.get_own_factors, current_actor()).app_since is not None,
         qr_code=qr_code,
         error=failure,
         problems=problems,
@@ -274,7 +275,9 @@ def remove_app() -> ResponseReturnValue:
 @route(bp, "/account/recovery-codes", Permission.factor_change, methods=["POST"])
 def recovery_codes() -> ResponseReturnValue:
     """Generate new recovery codes and show them once."""
-    offer = db.run(identity.renew_recovery_codes, _require_step_up())
+    offer = db.run(
+        identity.renew_recovery_codes, _require_step_up(), session_id=get_signed_in_user().session_id
+    )
     return render_template("identity/recovery_codes.html", offer=offer)
 
 
