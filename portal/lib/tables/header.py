@@ -80,6 +80,16 @@ def find_header(matcher: HeadingMatcher, rows: Rows) -> HeaderEvidence | None:
     return _find_unknown_header(matcher, rows) or (best if best and best.index == 0 else None)
 
 
+def has_typical_value(index: int, rows: Rows) -> bool:
+    """Return True if a row has a link, or a number, date or code like one below it, and so is data."""
+    below = rows[index + 1 :]
+    return any(
+        _is_value(text)
+        and ("://" in text or _mask_digits(text) in (_mask_digits(row[position]) for row in below))
+        for position, text in enumerate(rows[index])
+    )
+
+
 def join_header_rows(matcher: HeadingMatcher, upper: Sequence[str], lower: Sequence[str]) -> list[str] | None:
     """Return the headings of a header that spans two rows, or None if the rows do not form one.
 

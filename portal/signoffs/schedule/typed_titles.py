@@ -62,7 +62,10 @@ _EARLIER_LIST: Final = (
 _SEVERAL_WORKS: Final = (
     rf"{_QUOTED}.*(?:(?:と|及び|および|and) ?{_QUOTED}|(?:ほか|他|など|等)(?:多数|\d+\w+)?)"
 )
-_PLACEHOLDER_WITH_NOTE: Final = rf"(?:{_PLACEHOLDER}) ?[-–—,;:.(、。] ?(?:{_NOTE}|to follow|tb[acd])"
+# Titles also begin with punctuation, or like "No. 5", "No-Man's Land" and "No, No, Nanette".
+_PLACEHOLDER_WITH_NOTE: Final = (
+    rf"(?=\w)(?!no(?:\. ?\d|-\w|, no,))(?:{_PLACEHOLDER})(?:です)? ?[-‐–—―,;:.!?/(、。].+"
+)
 _NOT_A_TITLE: Final = compile_lazily(
     f"{_PLACEHOLDER}|{_PLACEHOLDER_WITH_NOTE}|{_HEADING}|{_NOTE}|{_COURTESY}|{_EARLIER_LIST}|{_SEVERAL_WORKS}"
 )

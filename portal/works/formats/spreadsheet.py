@@ -27,7 +27,7 @@ from portal.lib.spreadsheets.reader import MAX_BYTES, ReadError, ReadOptions
 from portal.lib.spreadsheets.table import Grid
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.headings import Exactness, HeadingMatcher, normalize_header
-from portal.lib.tables.reader import MappedTable, map_table, open_source
+from portal.lib.tables.reader import MappedTable, open_source
 from portal.lib.tables.report import ImportReport
 from portal.lib.tables.saved_choices import select_saved_columns
 from portal.lib.tables.values.text import is_negation
@@ -61,6 +61,7 @@ from portal.works.formats.spreadsheet_export import (
     write_safe_csv,
     write_xlsx,
 )
+from portal.works.formats.unknown_header import map_works_table
 
 __all__ = [
     "EXPORTED_COLUMNS",
@@ -233,7 +234,7 @@ def read_works_file(
     choices = wanted.as_choices()
     source = open_source(data, WORKS_SCHEMA, choices)
     choices = select_saved_columns(source, WORKS_SCHEMA, choices)
-    table = map_table(source, WORKS_SCHEMA, choices)
+    table = map_works_table(source, choices)
     mapping, total = ColumnMapping.from_report(table.layout), len(table.lines)
     if not total and table.layout.total <= mapping.row + 1:
         header_line = source.grid.lines[mapping.row] if mapping.row >= 0 else 0

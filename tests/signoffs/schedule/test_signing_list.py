@@ -25,6 +25,7 @@ def test_markers_are_removed_line_by_line(text):
 
 def test_placeholders_headings_and_notes_are_doubted():
     lines = ["None", "N/A", "-", "etc.", "特になし", "Films:", "【映画】", "All our titles", "(See attached)"]
+    lines += ["None, we only print for others", "N/A (distributor)", "なし（印刷のみ）", "なしです。配給のみ"]
     lines += ["別紙のとおり", "Ask Jo on 020 7946 0123", "From jo@alder.example"]
     assert [line for line in lines if not is_doubtful(line)] == []
 
@@ -32,6 +33,10 @@ def test_placeholders_headings_and_notes_are_doubted():
 def test_titles_that_begin_like_a_note_are_not_doubted():
     titles = [
         "None the Wiser",
+        "None Shall Escape",
+        "No. 5 Harbour Road",
+        "No-Man's Ferry",
+        "...And the Tide",
         "See How They Fly",
         "All Our Summers",
         "Ferry: The Return",
