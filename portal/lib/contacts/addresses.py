@@ -37,11 +37,16 @@ def extract_addresses(cell: str) -> tuple[list[str], str]:
     return list(dict.fromkeys(addresses)), name
 
 
+def split_entries(cell: str) -> list[str]:
+    """Return each address in *cell*, with its display name if it has one."""
+    return [match[1] for match in _ENTRY.finditer(_normalize_punctuation(cell))]
+
+
 def find_own_address(cell: str, name: str) -> tuple[str, str]:
     """Return the address in *cell* that most resembles *name*, or else the first, and its display name."""
     words = re.findall(r"\w{2,}", name.casefold())
     entry = max(
-        (match[1] for match in _ENTRY.finditer(_normalize_punctuation(cell))),
+        split_entries(cell),
         key=lambda text: sum(len(word) for word in words if word in text.casefold().partition("@")[0]),
     )
     addresses, display_name = extract_addresses(entry)

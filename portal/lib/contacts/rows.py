@@ -8,7 +8,7 @@ from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.patterns import compile_lazily
-from portal.lib.contacts.addresses import extract_addresses, find_own_address, has_address
+from portal.lib.contacts.addresses import extract_addresses, find_own_address, has_address, split_entries
 from portal.lib.tables.reader import MappedTable
 from portal.lib.tables.values.text import (
     clean_text,
@@ -84,6 +84,18 @@ def choose_address(row: ContactRow) -> tuple[ContactRow, LazyMessage | None]:
         contact=f"{name} <{email}>" if name else email,
     )
     return ContactRow(row.line, {**row.values, "name": name, "email": email}, ()), warning
+
+
+def list_other_people(row: ContactRow, chosen: ContactRow) -> list[tuple[str, str]]:
+    """Return the address and name of each person whom `choose_address` left out of *row*."""
+    if row is chosen:
+        return []
+    entries = map(extract_addresses, split_entries(row.values["email"]))
+    others = [(addresses[0], name) for addresses, name in entries if addresses[0] != chosen.values["email"]]
+    names = _BETWEEN_PEOPLE.split(row.values["name"])[1:]
+    if len(others) == len(names) == 1:
+        return [(others[0][0], others[0][1] or _HONORIFIC.sub("", names[0].strip()))]
+    return others
 
 
 def _parse_cell(key: str, text: str, above: str, problems: list[LazyMessage]) -> str:

@@ -28,6 +28,7 @@ class SheetCompany:
     """A company's rows. ``line`` is the first, and ``contact_line`` the one whose person is in ``values``.
 
     ``people`` has everyone with an address and their marks, and ``copied`` those from columns of copies.
+    ``offered`` has those who share a cell with another's address, and get a role only if staff choose one.
     ``differences`` has the first two values of each detail of the company on which its rows disagree.
     ``statuses`` may be about the company or each row's person, and ``contact_statuses`` only the person.
     """
@@ -44,6 +45,7 @@ class SheetCompany:
     _contact_rank: tuple[bool, bool, Mark] | None = None
     differences: dict[str, tuple[str, str]] = field(default_factory=dict)
     contact_statuses: list[str] = field(default_factory=list)
+    offered: list[CompanyPerson] = field(default_factory=list)
     _row_people: list[CompanyPerson] = field(default_factory=list)
 
     @property
@@ -96,18 +98,26 @@ class SheetCompany:
 
     def add_copied(self, cell: str) -> list[LazyMessage]:
         """Add the people in a cell of the field ``copied``, and return a warning for each invalid one."""
-        warnings = []
-        for text, *details in (entry.split("\t")[:4] for entry in cell.splitlines() if entry.strip()):
-            addresses, name = extract_addresses(text)
-            for address in addresses or ([] if is_placeholder(text) else [text]):
-                person = CompanyPerson(address, *(details or [name if len(addresses) == 1 else ""]))
-                try:
-                    self.copied.append(clean_person(replace(person, email=clean_cell("", address))))
-                except ValidationError as error:
-                    warnings.append(
-                        msg("%(reason)s This cell will be ignored.", reason=error.problems[0].sentence)
-                    )
-        return warnings
+        return _add_people(self.copied, cell)
+
+    def add_offered(self, cell: str) -> None:
+        """Add the valid ones among the further addresses in a contact's cell."""
+        _add_people(self.offered, cell)
+
+
+def _add_people(people: list[CompanyPerson], cell: str) -> list[LazyMessage]:
+    warnings = []
+    for text, *details in (entry.split("\t")[:4] for entry in cell.splitlines() if entry.strip()):
+        addresses, name = extract_addresses(text)
+        for address in addresses or ([] if is_placeholder(text) else [text]):
+            person = CompanyPerson(address, *(details or [name if len(addresses) == 1 else ""]))
+            try:
+                people.append(clean_person(replace(person, email=clean_cell("", address))))
+            except ValidationError as error:
+                warnings.append(
+                    msg("%(reason)s This cell will be ignored.", reason=error.problems[0].sentence)
+                )
+    return warnings
 
 
 class CompanyList:

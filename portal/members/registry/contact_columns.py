@@ -10,7 +10,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.contacts import fields
 from portal.lib.contacts.addresses import has_address
 from portal.lib.contacts.reader import ContactTable, read_contacts
-from portal.lib.contacts.rows import choose_address, read_rows
+from portal.lib.contacts.rows import choose_address, list_other_people, read_rows
 from portal.lib.spreadsheets.table import Table
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.header import HEADER_SEARCH_ROWS
@@ -112,11 +112,14 @@ def iter_member_cells(table: MappedTable) -> Iterator[tuple[int, dict[str, str],
     """Yield each row's line and cells, with the contact's full name and bare address, and any warning.
 
     A cell that the contacts reader cannot use is left as typed, for the registry to report or ignore.
+    Further addresses in the contact's cell are in ``offered``, in the format of the field ``copied``.
     """
     columns = {key: table.cells[name] for key, name in _MEMBER_KEYS.items() if name in table.cells}
     links = {(index, key.removeprefix("contact_")): link for (index, key), link in table.links.items()}
     people = read_rows(replace(table, cells=columns, links=links), (), has_header=True)
-    for (line, texts), (person, warning) in zip(table.iter_rows(), map(choose_address, people), strict=True):
+    for (line, texts), row in zip(table.iter_rows(), people, strict=True):
+        person, warning = choose_address(row)
+        texts["offered"] = "\n".join(map("\t".join, list_other_people(row, person)))
         if not person.problems:
             texts.update({_MEMBER_KEYS[key]: text for key, text in person.values.items() if text})
         if fields.is_honorific(texts.get("contact_title", "")):

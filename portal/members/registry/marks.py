@@ -21,6 +21,7 @@ class Mark(IntEnum):
     none = 2
     billing = 3
     copied = 4
+    offered = 5
 
 
 _MARKS: Final = {

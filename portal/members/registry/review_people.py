@@ -200,6 +200,8 @@ class _Roster:
         self.sheet: dict[str, tuple[Mark, CompanyPerson]] = {}
         for mark, person in (*company.people, *((Mark.copied, person) for person in company.copied)):
             self.sheet.setdefault(address_key(person.email), (mark, person))
+        for person in company.offered:
+            self.sheet.setdefault(address_key(person.email), (Mark.offered, person))
         self.contact, self.contact_key = contact, address_key(contact.email) if contact else ""
         self._signer_key = address_key(other_signer.email) if other_signer else self.contact_key
         self._copied_keys = {address_key(one.email) for one in colleagues}
@@ -224,9 +226,8 @@ class _Roster:
         """Find the sheet's first choice among its current people, and who signs as a result."""
         passed_over = {*self.lapsed, *(former_signers if self._signer_key in self._leaving else ())}
         current = {key: entry for key, entry in self.sheet.items() if key not in passed_over}
-        successor = next(
-            (key for key in (*current, *self.stored) if key not in passed_over | self.removed), ""
-        )
+        named = (key for key, (mark, _) in current.items() if mark is not Mark.offered)
+        successor = next((key for key in (*named, *self.stored) if key not in passed_over | self.removed), "")
         present = self._signer_key if self.contact_key in self._leaving else self.contact_key
         first = _propose_signer(current, present)
         self._first_key = first = successor if first in self._leaving else first
@@ -316,7 +317,7 @@ class _Roster:
 
 def _propose_signer(sheet: Mapping[str, tuple[Mark, CompanyPerson]], present: str) -> str:
     """Return the key of the sheet's first choice. The present signer stays if it ranks them no lower."""
-    marks = {key: mark for key, (mark, _) in sheet.items() if mark is not Mark.copied}
+    marks = {key: mark for key, (mark, _) in sheet.items() if mark < Mark.copied}
     first = min(marks, key=lambda key: marks[key], default="")
     if not first:
         return present

@@ -134,7 +134,10 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
     entries = ((*entry, None) for entry in table.iter_rows()) if is_export else iter_member_cells(table)
     parsed = cells.ParsedRow()
     for index, (line, texts, address_warning) in enumerate(entries):
-        notes = {key: texts.pop(key, "") for key in ("status", "contact_status", "contact_mark", "copied")}
+        notes = {
+            key: texts.pop(key, "")
+            for key in ("status", "contact_status", "contact_mark", "copied", "offered")
+        }
         if issue := table.row_errors.get(index):
             problems.append(
                 FieldError(f"line {line}" + (issue.column and f", column {issue.column}"), issue.message)
@@ -183,6 +186,7 @@ def _add_row(
     mark = read_mark(notes["contact_mark"], table.heading("contact_mark"))
     statuses = (cells.clean_cell(key, notes[key]) for key in ("status", "contact_status"))
     company.add_row(line, parsed.values, mark, *statuses)
+    company.add_offered(notes["offered"])
     issues = [*parsed.warnings.items(), *(("copied", text) for text in company.add_copied(notes["copied"]))]
     return [CellIssue(line, table.heading(key), message) for key, message in issues]
 

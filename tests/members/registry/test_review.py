@@ -381,6 +381,16 @@ def test_preview_says_who_signs_instead_of_an_appointee(cells, roles, signer, ex
     assert (db.fetch(find_company_signer, member_id).email, otter_people()) == (signer, expected)
 
 
+def test_second_address_in_a_cell_is_offered_and_left_out():
+    text = f"{HEAD}\nOtter Films Ltd,Ida Voss / Bo Li,{BO}; {IDA}"
+    _, offered = preview(text).companies[0].people.entries
+    assert (offered.person, offered.role.value) == (CompanyPerson(BO, "Bo Li"), "out")
+    load(text)
+    assert otter_people() == (IDA, [], [])
+    load(text, choices={offered.role.key: "copied"})
+    assert otter_people() == (IDA, [BO], [])
+
+
 def test_replaced_contact_signs_again_only_if_chosen():
     member_id = appoint_al()
     with pytest.raises(ValidationError):
