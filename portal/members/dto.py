@@ -302,7 +302,7 @@ class InvitationView:
     """An invitation as shown to staff, the member's managers and the invitee. It never holds the token.
 
     ``sendings`` counts its emails. ``named_name`` and ``named_email`` identify a referred colleague, and
-    ``settled_at`` is when the inviter handled a referral or refusal. ``follows_id`` is the invitation that
+    ``settled_at`` is when a user revoked it or handled its answer. ``follows_id`` is the invitation that
     this one replaces.
     """
 

@@ -25,6 +25,7 @@ JOIN_STATE_LABELS: Final[Mapping[str, LazyMessage]] = {
     JoinState.expired: msg("Expired"),
     JoinState.declined: msg("Invitation declined"),
     JoinState.redirected: msg("Colleague suggested"),
+    JoinState.revoked: msg("Revoked"),
     JoinState.not_invited: msg("Not invited"),
 }
 

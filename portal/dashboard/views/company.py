@@ -42,7 +42,7 @@ def show(member_id: str) -> ResponseReturnValue:
         "members/show.html",
         member=member,
         people=people,
-        needs_invitation=status and status.needs_invitation,
+        needs_invitation=status and status.offers_invitation,
         is_strict=not db.fetch(can_join_without_account),
         has_signer=any(entry.is_signer for entry in people),
         former=db.read(list_former_people, act, member_id=member_id, current=people),

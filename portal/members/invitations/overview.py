@@ -10,7 +10,7 @@ from enum import StrEnum
 from typing import Any
 
 import sqlalchemy as sa
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, aliased
 
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
@@ -31,6 +31,7 @@ class JoinState(StrEnum):
     expired = "expired"
     declined = "declined"
     redirected = "redirected"
+    revoked = "revoked"
     joined = "joined"
 
 
@@ -79,6 +80,11 @@ class JoinStatus:
     def needs_invitation(self) -> bool:
         """Whether "Invite all" includes the member."""
         return self.can_be_invited and self.main.state in {JoinState.not_invited, JoinState.expired}
+
+    @property
+    def offers_invitation(self) -> bool:
+        """Whether the member has its own Invite button, which can also follow a revocation."""
+        return self.needs_invitation or (self.can_be_invited and self.main.state is JoinState.revoked)
 
     @property
     def can_be_invited(self) -> bool:
@@ -137,7 +143,7 @@ def _choose_main(people: Sequence[_Progress], contact_email: str) -> _Progress:
 
 
 def _load_progress(session: Session, at: datetime) -> defaultdict[str | None, list[_Progress]]:
-    """Return each member's users, followed by its pending and declined invitations, newest first."""
+    """Return each member's users, followed by its unaccepted invitations, newest first."""
     people: defaultdict[str | None, list[_Progress]] = defaultdict(list)
     person = identity.people_subquery("seated")
     users = sa.select(Seat.member_id, person.c.email).join_from(Seat, person, person.c.id == Seat.person_id)
@@ -153,13 +159,28 @@ def _load_progress(session: Session, at: datetime) -> defaultdict[str | None, li
         Invitation.for_contact,
         Invitation.roles,
         outbox.select_message_state(INVITATION_MESSAGE_KEY).label("message_state"),
-    ).where(Invitation.state.not_in([InvitationState.accepted, InvitationState.revoked]))
+    ).where(
+        Invitation.state.not_in([InvitationState.accepted, InvitationState.revoked])
+        | _build_revoked_filter(at)
+    )
     for row in session.execute(invitations.order_by(Invitation.sent_at.desc(), Invitation.id.desc())):
         is_only_to_join = row.for_contact and not row.roles
         people[row.member_id].append(
             _Progress(_get_state(row, at), row.email, row.id, row.sent_at, row.for_contact, is_only_to_join)
         )
     return people
+
+
+def _build_revoked_filter(at: datetime) -> sa.ColumnElement[bool]:
+    """Match an invitation that a user revoked, unless its address has a later or a valid one."""
+    other = aliased(Invitation)
+    is_valid = (other.state == InvitationState.pending) & (other.expires_at > at)
+    is_superseded = sa.exists().where(
+        other.member_id == Invitation.member_id,
+        other.email_key == Invitation.email_key,
+        (other.created_at > Invitation.settled_at) | is_valid,
+    )
+    return (Invitation.state == InvitationState.revoked) & Invitation.settled_at.is_not(None) & ~is_superseded
 
 
 def _get_state(invitation: Any, at: datetime) -> JoinState:

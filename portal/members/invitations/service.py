@@ -366,8 +366,12 @@ def queue_invitation_reminder(session: Session, act: Actor, row: Invitation) -> 
 
 
 def revoke_invitation(session: Session, act: Actor, *, invitation_id: str) -> str | None:
-    """Revoke an invitation and return its member's ID (None for the association)."""
+    """Revoke an invitation and return its member's ID (None for the association).
+
+    ``settled_at`` records that a user decided this, so that "Invite all" leaves the address out.
+    """
     row = lock_managed_invitation(session, act, Permission.invitation_revoke, invitation_id)
+    row.settled_at = act.at
     revoke_locked_invitation(session, act, row)
     return row.member_id
 

@@ -260,6 +260,17 @@ def test_invite_all_renews_expired_invitations_and_skips_the_rest(member, token)
     assert get_status(member, later).main.state == "failed"
 
 
+@pytest.mark.variation
+@pytest.mark.both_databases
+def test_revoked_contact_can_be_invited_singly(member, token):
+    db.run(members.revoke_invitation, SYSTEM, invitation_id=read_invitation(token).id)
+    assert (get_status(member).main.state, get_status(member).offers_invitation) == ("revoked", True)
+    db.run(invite_contacts, system_actor(AT + timedelta(hours=1)), member_ids=[member.id])
+    assert get_status(member).main.state == "invited"
+    set_assurance("strict")  # This revokes the new invitation, but nobody decided against the contact.
+    assert get_status(member).needs_invitation
+
+
 def test_inviting_and_correcting_need_a_step_up_only_at_strict(member):
     act = replace(
         make_actor(Role.case_manager, person_id=make_person("sam@alliance.example").id, at=AT), proof=None
