@@ -9,7 +9,7 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
-from portal.sending.privacy import list_member_contacts, list_planned_people
+from portal.sending.privacy import list_invitees, list_member_contacts, list_planned_people
 from portal.signoffs.requests.privacy import RequestedPerson, list_requested_people
 from portal.signoffs.sign_on.lifecycle import list_applicants
 
@@ -20,7 +20,7 @@ def list_signers(
     """Return the people asked to act for these members, newest first. A member's own users get nothing.
 
     Without *member_ids*, return everyone, including those who are only on the list of an unsent letter or
-    have asked to sign through a sign-on link. Staff who may erase people also get the members' contacts.
+    have asked to sign through a sign-on link. Staff who may erase people also get contacts and invitees.
     """
     if not act.is_staff or not act.may(Permission.seat_read):
         return ()
@@ -31,6 +31,8 @@ def list_signers(
         people += [new for new in list_applicants(session) if (new.name, address_key(new.email)) not in known]
         if act.may(Permission.person_manage):
             people += [contact for contact in list_member_contacts(session) if contact.name]
+            listed = {address_key(person.email) for person in people}
+            people += [one for one in list_invitees(session) if address_key(one.email) not in listed]
     unique_people: dict[tuple[str, str, str | None], RequestedPerson] = {}
     requested_identities = {(person.name, address_key(person.email)) for person in people if person.sent_at}
     for person in people:

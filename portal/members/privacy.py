@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from datetime import datetime
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.core.actor import Actor
 from portal.identity.people.email_addresses import address_key
+from portal.members.invitations.revocation import revoke_locked_invitation
 from portal.members.models import (
     Appointee,
     Authority,
@@ -16,6 +18,7 @@ from portal.members.models import (
     EndedAccess,
     FormerSigner,
     Invitation,
+    InvitationState,
     Member,
     Seat,
 )
@@ -56,6 +59,21 @@ def _find_invitations(session: Session, emails: Collection[str]) -> list[Invitat
 def count_invitations(session: Session, emails: Collection[str]) -> int:
     """Count the invitations that mention these email addresses. The caller must check permissions."""
     return len(_find_invitations(session, emails))
+
+
+def list_unaccepted_invitations(session: Session) -> Sequence[Invitation]:
+    """Return the invitations that nobody accepted, newest first. The caller must check permissions."""
+    query = sa.select(Invitation).where(Invitation.state != InvitationState.accepted)
+    return session.scalars(query.order_by(Invitation.id.desc())).all()
+
+
+def revoke_invitations_to(session: Session, act: Actor, emails: Collection[str]) -> None:
+    """Revoke the pending invitations to these email addresses. The caller must check permissions."""
+    query = sa.select(Invitation).where(
+        Invitation.email_key.in_(map(address_key, emails)), Invitation.state == InvitationState.pending
+    )
+    for row in session.scalars(query.with_for_update()).all():
+        revoke_locked_invitation(session, act, row)
 
 
 def erase_person(

@@ -1,13 +1,14 @@
-"""Read the ``.eml`` files of the local inbox for display."""
+"""Read the ``.eml`` files of the local inbox, to display or erase them."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from datetime import datetime
 from email import policy
 from email.message import EmailMessage, MIMEPart
 from email.parser import BytesParser
+from email.utils import getaddresses
 from functools import cached_property, lru_cache
 from html.parser import HTMLParser
 from itertools import takewhile
@@ -15,6 +16,8 @@ from pathlib import Path
 from typing import Final
 
 from markupsafe import Markup, escape
+
+from portal.notifications.headers import to_ascii_address
 
 _ELEMENTS: Final = frozenset({"a", "blockquote", "br", "div", "img", "p", "table", "td", "th", "tr"})
 _ATTRIBUTES: Final = frozenset({"alt", "class", "height", "lang", "scope", "width"})
@@ -85,6 +88,16 @@ def read_inbox_message(path: Path) -> InboxMessage:
     with path.open("rb") as file:
         headers = b"".join(takewhile(lambda line: line not in {b"\r\n", b"\n"}, file))
     return InboxMessage(path.stem, *_parse_headers(headers), path)
+
+
+def find_inbox_files(folder: Path | None, addresses: Iterable[str]) -> list[Path]:
+    """Return the files of the messages to these email addresses, even those that the outbox has purged."""
+    keys = {to_ascii_address(address).lower() for address in addresses}
+    return [
+        path
+        for path in (folder.glob("*.eml") if folder else ())
+        if any(to.lower() in keys for _name, to in getaddresses([read_inbox_message(path).to]))
+    ]
 
 
 @lru_cache(maxsize=1_024)

@@ -28,8 +28,8 @@ from portal.identity.people.email_addresses import address_key
 from portal.letters.privacy import erase_press_contacts, list_press_mentions
 from portal.members import privacy
 from portal.members import service as members
-from portal.members.invitations.revocation import revoke_outdated_invitations
-from portal.notifications import outbox
+from portal.notifications import mailer, outbox
+from portal.notifications.inbox import find_inbox_files
 from portal.privacy.inventory import (
     ERASED_NAME,
     EVIDENCE_COLUMNS,
@@ -37,7 +37,12 @@ from portal.privacy.inventory import (
     PERSONAL_TABLES,
     UNLINKED_NAME_COLUMNS,
 )
-from portal.sending.privacy import erase_planned_signer, list_member_contacts, list_planned_people
+from portal.sending.privacy import (
+    erase_planned_signer,
+    list_invitees,
+    list_member_contacts,
+    list_planned_people,
+)
 from portal.signoffs.requests.privacy import (
     ERASED_DOMAIN,
     RequestedPerson,
@@ -46,13 +51,14 @@ from portal.signoffs.requests.privacy import (
     list_requested_people,
 )
 from portal.signoffs.sign_on.lifecycle import erase_applicant, list_applicants
+from portal.tasks.service import expire_task_files
 
 
 @dataclass(frozen=True)
 class ErasurePreview:
     """The effect of erasing ``person``: its blockers, the data deleted (``goes``) and retained (``stays``).
 
-    Unless ``has_account``, ``person`` is built from a signature request or a list of signers.
+    Unless ``has_account``, ``person`` is built from a signature request, an invitation or a list of signers.
     """
 
     person: identity.PersonView
@@ -75,7 +81,8 @@ def preview_erasure(session: Session, act: Actor, *, person_id: str) -> ErasureP
     """
     require_permission(act, Permission.person_manage, to_look=True)
     entries = [*list_requested_people(session), *list_planned_people(session), *list_applicants(session)]
-    person, has_account = _find_person(session, act, person_id, [*entries, *list_member_contacts(session)])
+    others = [*list_member_contacts(session), *list_invitees(session)]
+    person, has_account = _find_person(session, act, person_id, [*entries, *others])
     keys = set(map(address_key, _list_email_addresses(session, person)))
     own_entries = [entry for entry in entries if address_key(entry.email) in keys]
     return ErasurePreview(
@@ -169,6 +176,9 @@ def _describe_deleted_data(
     addresses = _list_email_addresses(session, person)
     if count := outbox.count_messages_to(session, addresses):
         yield msg_plural("%(n)s email to the user", "%(n)s emails to the user", count)
+    if find_inbox_files(mailer.get_mailer().inbox, addresses):
+        yield msg("Copies of the user’s emails in the test inbox")
+    yield msg("Every user’s finished exports, which may name the user (they can be generated again)")
     for reference in list_press_mentions(session, addresses):
         yield msg(
             "Paragraphs with the email address in the press statement for %(reference)s", reference=reference
@@ -222,11 +232,14 @@ def _describe_retained_data(session: Session, person: identity.PersonView) -> It
             reference=reference,
         )
     yield msg("Emails that mention the user but were sent to other people (until the retention period ends)")
+    yield msg("Existing backups, and uploaded files that are waiting to be imported")
     yield msg("Log entries (these contain no names)")
 
 
-def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -> None:
+def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -> frozenset[str]:
     """Erase the person, and end their links and sessions. This cannot be undone.
+
+    Return the digests of the exports that the caller must remove from temporary storage.
 
     *person_id* is as in `preview_erasure`, and *shown* is the digest of the reviewed preview. Raises
     `StaleDataError` if the preview has changed, `Conflict` if something blocks the erasure, or `NotFound`.
@@ -243,6 +256,7 @@ def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -
     if preview.has_account:
         identity.disable_account(session, act, person_id=person_id)
     addresses = _list_email_addresses(session, preview.person)
+    privacy.revoke_invitations_to(session, act, addresses)
     privacy.erase_person(
         session,
         person_id=person_id,
@@ -251,7 +265,6 @@ def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -
         instead=_get_placeholder_email(person_id),
         signed=_has_signed(session, person_id),
     )
-    revoke_outdated_invitations(session, act)
     erase_applicant(session, addresses)  # First: it finds the signer's companies by address.
     erase_signer(session, act, emails=addresses, name=ERASED_NAME, instead=_get_placeholder_email(person_id))
     erase_planned_signer(session, addresses)
@@ -262,6 +275,9 @@ def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -
     if preview.has_account:
         _anonymize_account(session, preview.person)
     log.append(session, act, "desk:person:erased", person_id, {})
+    for path in find_inbox_files(mailer.get_mailer().inbox, addresses):
+        path.unlink(missing_ok=True)
+    return expire_task_files(session)
 
 
 def _anonymize_account(session: Session, person: identity.PersonView) -> None:

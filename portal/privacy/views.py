@@ -29,6 +29,7 @@ from portal.signoffs.requests.holders import list_companies_of
 from portal.web.access import public, route
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form, StepUpForm
+from portal.web.installation import current_temp_files
 from portal.web.responses import flash_and_redirect, make_download_response
 
 log = logging.getLogger(__name__)
@@ -135,10 +136,12 @@ def erase(person_id: str) -> ResponseReturnValue:
                 data = db.run(data_export.export_for_person, act, person_id=person_id, shown=shown)
                 text = json.dumps(data, ensure_ascii=False, indent=2)
                 return make_download_response(text, "personal-data.json", "application/json")
-            db.run(erasure.erase_account, act, person_id=person_id, shown=shown)
+            exports = db.run(erasure.erase_account, act, person_id=person_id, shown=shown)
             # Restoring a backup loses the database's record of the erasure; this log line survives it.
             facts = {"event": "erased", "person": preview.person.id}
             log.warning("erased person %s", preview.person.id, extra={"facts": facts})
+            for digest in exports:
+                current_temp_files().remove(digest)
             message = msg("Account erased.") if preview.has_account else msg("Personal data erased.")
             return flash_and_redirect(message, "members.index")
     preview = db.read(erasure.preview_erasure, current_actor(), person_id=person_id)

@@ -1,4 +1,4 @@
-"""List and erase the people on the signer lists of unsent letters, and list the members' contacts."""
+"""List and erase the people on the signer lists of unsent letters, and list contacts and invitees."""
 
 from __future__ import annotations
 
@@ -10,8 +10,9 @@ from sqlalchemy.orm import Session
 from portal.core.digest import digest_of
 from portal.identity.people.email_addresses import address_key
 from portal.members.contacts import list_contact_people
+from portal.members.privacy import list_unaccepted_invitations
 from portal.sending.models import PlannedSigner
-from portal.signoffs.requests.privacy import RequestedPerson
+from portal.signoffs.requests.privacy import ERASED_DOMAIN, RequestedPerson
 from portal.signoffs.requests.signer_fields import erase_details
 
 
@@ -34,6 +35,15 @@ def list_member_contacts(session: Session) -> list[RequestedPerson]:
     return [
         RequestedPerson(get_contact_entry_id(member_id, email), name, email, None)
         for member_id, name, email in list_contact_people(session)
+    ]
+
+
+def list_invitees(session: Session) -> list[RequestedPerson]:
+    """Return an entry for each invitation that was not accepted. The caller must check permissions."""
+    return [
+        RequestedPerson(row.id, row.name, row.email, None, is_invitee=True)
+        for row in list_unaccepted_invitations(session)
+        if not row.email.endswith(f"@{ERASED_DOMAIN}")
     ]
 
 

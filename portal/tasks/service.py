@@ -51,6 +51,7 @@ __all__ = [
     "cancel_task",
     "clean_up_tasks",
     "enqueue_task",
+    "expire_task_files",
     "find_task_by_key",
     "finish_tracking",
     "get_task",
@@ -256,6 +257,18 @@ def get_task_file(session: Session, act: Actor, *, errand_id: str) -> TaskFile:
     if task.file is None:
         raise NotFound(msg("This file has expired. Generate it again."))
     return task.file
+
+
+def expire_task_files(session: Session) -> frozenset[str]:
+    """Expire every task's result file. The caller must check permissions.
+
+    Return the digests to remove from temporary storage after the commit. An upload that has the same content
+    as a result is the same file, and stays.
+    """
+    results = session.scalars(sa.select(Task.file_digest).except_(sa.select(Task.given)))
+    digests = frozenset(filter(None, results))
+    session.execute(sa.update(Task).where(Task.file_digest.is_not(None)).values(file_digest=None))
+    return digests
 
 
 def mark_task_seen(session: Session, act: Actor, *, errand_id: str) -> None:

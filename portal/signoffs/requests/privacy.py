@@ -37,6 +37,8 @@ class RequestedPerson:
     is_copy: bool = False
     is_former_user: bool = False
     """True for a search result that is an account without a seat. ``id`` is then the account's."""
+    is_invitee: bool = False
+    """True for someone who was invited and has not accepted. ``id`` is then the invitation's."""
 
 
 def list_requested_people(
