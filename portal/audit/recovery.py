@@ -10,7 +10,7 @@ import json
 import os
 import secrets
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any, Final
 
@@ -19,7 +19,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import keys
-from portal.audit.commitment import LOG_RECOVERED
+from portal.audit.commitment import KEY_CHANGED, LOG_RECOVERED
 from portal.audit.hold import find_hold
 from portal.audit.keys import LogKey
 from portal.audit.models import LogEntry
@@ -136,6 +136,22 @@ def build_entry_payload(
     }
 
 
+def complete_former_logs(session: Session, former: Sequence[FormerLog]) -> list[FormerLog]:
+    """Add the earlier keys and logs that only the restored entries still name, once the keys folder is lost.
+
+    *former* starts with the restored log.
+    """
+    entries = session.scalars(
+        sa.select(LogEntry.entry).where(LogEntry.kind == KEY_CHANGED).order_by(LogEntry.position.desc())
+    )
+    rotated = [json.loads(entry)["payload"]["before"] for entry in entries]
+    restored, *others = former
+    vkeys = [*restored.vkeys, *(vkey for vkey in rotated if Verifier.parse(vkey).name == restored.origin)]
+    earlier = [log for recovery in list_recoveries(session) for log in recovery.former]
+    by_origin = {log.origin: log for log in (*earlier, *others)}
+    return [replace(restored, vkeys=list(dict.fromkeys(vkeys))), *by_origin.values()]
+
+
 # --- The keys folder ---
 
 
@@ -143,6 +159,12 @@ def list_former_logs(key: LogKey) -> list[FormerLog]:
     """Return the logs that were retired in this keys folder, newest first."""
     path = key.memory.with_name(FORMER_LOGS_FILE)
     return [FormerLog(**log) for log in json.loads(path.read_bytes())] if path.exists() else []
+
+
+def save_former_logs(key: LogKey, former: Sequence[FormerLog]) -> None:
+    """Replace the list of retired logs in *key*'s folder."""
+    text = json.dumps([asdict(log) for log in former], indent=1) + "\n"
+    write_file_atomically(key.memory.with_name(FORMER_LOGS_FILE), text.encode(), 0o644, replace=True)
 
 
 def is_signed_in(log: FormerLog, note: str) -> bool:
@@ -154,12 +176,13 @@ def is_signed_in(log: FormerLog, note: str) -> bool:
     return True
 
 
-def describe_logs(key: LogKey, notes: Iterable[str]) -> list[FormerLog]:
+def describe_logs(key: LogKey, notes: Iterable[str], lost: Sequence[FormerLog] = ()) -> list[FormerLog]:
     """Return the current and former logs, each with the largest checkpoint that is known for it.
 
     The candidates are *notes* and the checkpoints in the keys folder. A log without any is omitted.
+    *lost* adds logs that the keys folder does not know.
     """
-    former = list_former_logs(key)
+    former = [*list_former_logs(key), *lost]
     candidates = [*notes, *(log.checkpoint for log in former)]
     if key.memory.exists():
         candidates.append(key.memory.read_text(encoding="utf-8", errors="replace"))
@@ -182,10 +205,10 @@ def replace_log_key(key: LogKey, former: Sequence[FormerLog]) -> LogKey:
     """
     folder = key.memory.parent
     origin = keys.build_recovered_origin(
-        key.origin, "".join(secrets.choice(_SERIES_ALPHABET) for _ in range(6))
+        former[0].origin, "".join(secrets.choice(_SERIES_ALPHABET) for _ in range(6))
     )
+    save_former_logs(key, former)
     for name, text, mode in (
-        (FORMER_LOGS_FILE, json.dumps([asdict(log) for log in former], indent=1), 0o644),
         ("log.origin", origin, 0o644),
         ("log.seed", os.urandom(32).hex(), 0o600),
     ):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, NoReturn
+from typing import TYPE_CHECKING, Final, NoReturn
 
 import click
 
@@ -27,7 +27,22 @@ from portal.core.i18n.messages import msg
 
 if TYPE_CHECKING:
     from portal.ops.backup.recovery import RecoveryResult
-    from portal.ops.backup.restore import RestoreResult
+    from portal.ops.backup.restore import MissingKeysError, RestoreResult
+
+_RECOVERY_CHOICE: Final = msg(
+    "Nothing was restored. Add --recover if the portal may have been used after this backup, or if you are "
+    "not sure. Companies are then asked to check their answers, and no reference number is reused. Add "
+    "--no-recover only if the portal was stopped before the backup and has not run since."
+)
+_LOST_WITH_SECRET: Final = (
+    msg(
+        "Authenticator apps: sign in with a passkey or recovery code, or run “rensho person forget-factors”."
+    ),
+    msg("Email and time-stamp settings and an uploaded seal certificate: enter them again in Settings."),
+    msg("Webhook and single sign-on secrets: replace them."),
+    msg("Queued emails with links, and emailed download links: send them again."),
+    msg("Sign-on links: they still work, but cannot be shown again."),
+)
 
 
 @group.command("backup")
@@ -58,12 +73,12 @@ def backup(file: Path, keys: Path | None) -> None:
         exit_with_error(error)
     except OSError as error:
         _exit_with_os_error(file, error)
+    shares_disk = is_on_data_disk(file.parent, get_settings())
     db.run(
         save_record,
         act,
-        Operation.manual_backup,
-        describe_backup(file, result, has_keys=bool(passphrase))
-        | {"shares_disk": is_on_data_disk(file.parent, get_settings())},
+        Operation.data_disk_backup if shares_disk else Operation.manual_backup,
+        describe_backup(file, result, has_keys=bool(passphrase)) | {"shares_disk": shares_disk},
     )
     print_message(
         msg(
@@ -82,7 +97,7 @@ def backup(file: Path, keys: Path | None) -> None:
     sys.exit(1 if result.missing else 0)
 
 
-@group.command("restore")
+@group.command("restore", with_appcontext=False)
 @click.argument("file", type=click.Path(path_type=Path))
 @click.option(
     "--keys",
@@ -96,29 +111,54 @@ def backup(file: Path, keys: Path | None) -> None:
     metavar="FILE",
     help="the newest known log checkpoint, proof or receipt; without --recover, an older backup is rejected",
 )
-@click.option("--recover", is_flag=True, help="accept the loss of later data and continue in a new log")
-def restore(file: Path, keys: Path | None, checkpoint: Path | None, recover: bool = False) -> None:
+@click.option(
+    "--recover/--no-recover",
+    default=None,
+    help="continue in a new log because later data may be lost, or in the same log because none is",
+)
+@click.option("--new-keys", is_flag=True, help="with --recover, continue even if the keys are lost")
+def restore(
+    file: Path, keys: Path | None, checkpoint: Path | None, recover: bool | None, new_keys: bool
+) -> None:
     """Restore and verify the backup FILE.
 
+    Use --recover, or --no-recover if nobody used the old installation after the backup was created.
+
     Nobody may have set up this installation. If `rensho up` is running, it stops serving until you restart
-    it. Use --recover if the old installation was used after the backup was created.
+    it.
     """
     from portal.cli.verify import extract_checkpoint
     from portal.ops.backup.handover import return_files_to_owner
     from portal.ops.backup.recovery import recover_from_backup
-    from portal.ops.backup.restore import InconsistentBackupError, restore_backup
+    from portal.ops.backup.restore import InconsistentBackupError, MissingKeysError, restore_backup
 
+    if new_keys and not recover:
+        raise click.UsageError("--new-keys needs --recover.")
+    if recover is None and checkpoint is None:
+        exit_with_message(_RECOVERY_CHOICE, status=2)
     require_readable(file, checkpoint)
-    newest = extract_checkpoint(checkpoint) if checkpoint else None
     act, house = get_command_actor(), load_installation()
+    newest = extract_checkpoint(checkpoint) if checkpoint else None
     recovered = None
     try:
         passphrase = _read_passphrase(keys)
         if recover:
-            recovered = recover_from_backup(file, act, house=house, passphrase=passphrase, newest=newest)
+            recovered = recover_from_backup(
+                file,
+                act,
+                house=house,
+                passphrase=passphrase,
+                newest=newest,
+                on_missing_keys=_report_missing_keys if new_keys else None,
+            )
             result = recovered.restored
         else:
             result = restore_backup(file, act, house=house, passphrase=passphrase, newest=newest)
+    except MissingKeysError as error:
+        _report_missing_keys(error)
+        exit_with_message(
+            msg("Nothing was restored. If the keys are lost for good, use --recover --new-keys."), status=1
+        )
     except InconsistentBackupError as error:
         print_error(error.sentence)
         for problem in error.problems:
@@ -130,7 +170,7 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None, recover: boo
         _exit_with_os_error(file, error)
     finally:
         return_files_to_owner(house.settings)
-    _report_restore(result, recovered, has_checkpoint=newest is not None)
+    _report_restore(result, recovered)
 
 
 @group.command("recover")
@@ -165,7 +205,16 @@ def _recover(data_at: datetime | None) -> None:
     )
 
 
-def _report_restore(result: RestoreResult, recovered: RecoveryResult | None, *, has_checkpoint: bool) -> None:
+def _report_missing_keys(error: MissingKeysError) -> None:
+    """Print why the keys are unavailable, and what continuing without them loses."""
+    print_error(error.sentence)
+    print_error(msg("With new keys, issued letters still verify, but the following are lost:"))
+    print_error(msg("The log’s key and a self-signed seal: new ones are created."))
+    for loss in () if error.has_secret else _LOST_WITH_SECRET:
+        print_error(loss)
+
+
+def _report_restore(result: RestoreResult, recovered: RecoveryResult | None) -> None:
     """Print what was restored and what to do next."""
     print_message(
         msg(
@@ -187,16 +236,7 @@ def _report_restore(result: RestoreResult, recovered: RecoveryResult | None, *, 
                 "the folders named “files” and “passing”."
             )
         )
-    if recovered is not None or has_checkpoint:
-        print_message(msg("You can now start the portal. Any queued emails in the backup will be sent."))
-    else:
-        print_message(
-            msg(
-                "Do not start the portal if it was used after this backup: it could issue a letter for a "
-                "company that has withdrawn, or reuse a reference number. Restore again with --recover, into "
-                "an empty folder and database. If you do start it, any queued emails will be sent."
-            )
-        )
+    print_message(msg("You can now start the portal. Any queued emails in the backup will be sent."))
     _report_missing_files(result.missing)
 
 
@@ -235,11 +275,12 @@ def _report_recovery(result: RecoveryResult) -> None:
     print_message(
         msg(
             "Repeat any of these changes made since the backup: removing users, replacing signers or links, "
-            "removing names from public pages, changing passwords or two-step verification, revoking API "
-            "tokens, erasing personal data, withdrawing signatures or letters, objecting to corrections, and "
-            "closing or cancelling signing."
+            "removing names from public pages, changing passwords or two-step verification, revoking "
+            "invitations, erasing personal data, withdrawing signatures or letters, objecting to "
+            "corrections, and closing or cancelling signing."
         )
     )
+    print_message(msg("API tokens, OAuth clients and calendar URLs no longer work. Create new ones."))
 
 
 def _read_passphrase(path: Path | None) -> str | None:

@@ -9,7 +9,7 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.identity import rate_limits, sessions
-from portal.identity.models import AccountEvent, Challenge, SignInSession, Throttle
+from portal.identity.models import AccountEvent, Challenge, Person, SignInSession, Throttle
 from portal.identity.people import activity
 
 
@@ -42,7 +42,12 @@ def revoke_all_sessions(session: Session, act: Actor) -> None:
     sessions.revoke_matching_sessions(session, act)
 
 
-def revoke_temporary_credentials(session: Session, act: Actor) -> None:
-    """End all sessions and invalidate all single-use tokens, which a restored backup may have revived."""
+def revoke_restored_credentials(session: Session, act: Actor) -> None:
+    """Invalidate the sessions, single-use tokens and API tokens that a restored backup may have revived.
+
+    The account event ends a person's API tokens of every kind (`activity.account_secured_since`).
+    """
+    for person_id in session.scalars(sa.select(Person.id).where(Person.disabled_at.is_(None))).all():
+        activity.record_account_event(session, act, person_id, activity.EventKind.recovered)
     revoke_all_sessions(session, act)
     session.execute(sa.update(Challenge).where(Challenge.used_at.is_(None)).values(used_at=act.at))

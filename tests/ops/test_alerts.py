@@ -140,12 +140,14 @@ def test_backup_missed_while_the_portal_was_stopped_is_not_emailed(app, installa
 
 
 @pytest.mark.variation
-def test_manual_backup_on_the_data_disk_does_not_silence_the_reminder(app, installation, tmp_path):
+def test_manual_backup_on_the_data_disk_neither_silences_nor_raises_the_reminder(app, installation, tmp_path):
     (tmp_path / "passphrase").write_text("three words and some more")
-    app.test_cli_runner().invoke(
-        args=["portal", "backup", f"{tmp_path}/a.rensho", f"--keys={tmp_path}/passphrase"]
-    )
+    command = ["portal", "backup", f"{tmp_path}/a.rensho", f"--keys={tmp_path}/passphrase"]
+    app.test_cli_runner().invoke(args=command)
     assert UNSAVED in report(installation, after(7))
+    db.run(save_record, after(0), Operation.manual_backup, DOWNLOAD)
+    assert app.test_cli_runner().invoke(args=command).exit_code == 0
+    assert not report(installation, after(7))
 
 
 @pytest.mark.variation

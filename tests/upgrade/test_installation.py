@@ -66,7 +66,12 @@ def assert_registered(api, pdf, reference):
 
 def restore_backup(app, baseline):
     output = run_command(
-        app, "restore", baseline.folder / "backup.rensho", "--keys", baseline.folder / "passphrase.txt"
+        app,
+        "restore",
+        baseline.folder / "backup.rensho",
+        "--no-recover",
+        "--keys",
+        baseline.folder / "passphrase.txt",
     )
     assert "missing or damaged" not in output
 

@@ -20,7 +20,7 @@ def database(request, open_app, baseline):
         request.getfixturevalue("postgres_admin").exec_driver_sql(f"CREATE DATABASE {name}")
         environment["DATABASE_URL"] = request.getfixturevalue("postgres_cluster") % name
     backup, passphrase = baseline.folder / "backup.rensho", baseline.folder / "passphrase.txt"
-    run_command(open_app(**environment), "restore", backup, "--keys", passphrase)
+    run_command(open_app(**environment), "restore", backup, "--no-recover", "--keys", passphrase)
     return db.get_database()
 
 

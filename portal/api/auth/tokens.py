@@ -39,9 +39,9 @@ ACCESS_TOKEN_LIFETIME: Final = timedelta(hours=1)
 LAST_USED_RESOLUTION: Final = timedelta(minutes=1)
 """The resolution of the last-used time, which avoids a database write on every read request."""
 _PREDATES_ACCOUNT_RESET: Final = identity.account_secured_since(ApiToken.created_by, ApiToken.created_at)
-"""Matches tokens that predate a credential reset or a disabling of their account.
+"""Matches tokens that predate a credential reset, a disabling of their account or a recovery.
 
-An intruder may have created them.
+An intruder may have created them, or their revocation may have been lost.
 """
 
 

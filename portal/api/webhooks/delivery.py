@@ -176,11 +176,15 @@ def make_webhook_handler(
     """Return the handler of `WEBHOOK_JOB`. For *loopback* and *private*, see `EgressPolicy`."""
 
     def deliver(act: Actor, payload: Mapping[str, Any]) -> None:
-        if request_args := db.read(_build_request, act, payload, secret_key):
-            status, detail, pause = _send_webhook(
-                *request_args, policy=EgressPolicy(loopback=loopback, private=private)
-            )
-            db.run(_record_attempt, act, payload=payload, status=status, detail=detail, pause=pause)
+        if not (request_args := db.read(_build_request, act, payload, secret_key)):
+            return
+        url, headers, body = request_args
+        if headers["webhook-signature"]:
+            policy = EgressPolicy(loopback=loopback, private=private)
+            status, detail, pause = _send_webhook(url, headers, body, policy=policy)
+        else:
+            status, detail, pause = None, "the signing secret cannot be read; replace it", timedelta(0)
+        db.run(_record_attempt, act, payload=payload, status=status, detail=detail, pause=pause)
 
     return deliver
 

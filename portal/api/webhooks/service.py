@@ -16,6 +16,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 import sqlalchemy as sa
+from cryptography.fernet import InvalidToken
 from sqlalchemy.orm import Session
 
 from portal import db
@@ -108,9 +109,10 @@ def rotate_endpoint_secret(
     require_permission(act, Permission.webhook_manage, about=step_up_binding(ROTATE_BINDING, endpoint_id))
     row, secret = lock_enabled_endpoint(session, endpoint_id), _generate_secret()
     # Store both in one value, so that rotating the installation's key re-encrypts both.
-    plaintext = secret if at_once else f"{secret} {get_signing_secrets(row, act.at, secret_key)[0]}"
+    previous = [] if at_once else get_signing_secrets(row, act.at, secret_key)[:1]
+    plaintext = " ".join([secret, *previous])
     row.secret = create_cipher(secret_key, "webhooks").encrypt(plaintext.encode())
-    row.both_until = None if at_once else act.at + SECRET_OVERLAP
+    row.both_until = act.at + SECRET_OVERLAP if previous else None
     log.append(session, act, "api:webhook:rotated", row.id, {"at_once": at_once})
     return secret
 
@@ -151,8 +153,11 @@ def lock_enabled_endpoint(session: Session, endpoint_id: str) -> WebhookEndpoint
 
 
 def get_signing_secrets(row: WebhookEndpoint, at: datetime, secret_key: Secrets) -> list[str]:
-    """Return the signing secrets that are valid at *at*, newest first."""
-    stored = create_cipher(secret_key, "webhooks").decrypt(row.secret).decode().split()
+    """Return the signing secrets that are valid at *at*, newest first, or none if they cannot be read."""
+    try:
+        stored = create_cipher(secret_key, "webhooks").decrypt(row.secret).decode().split()
+    except InvalidToken:
+        return []
     return stored if _get_overlap_end(row, at) else stored[:1]
 
 

@@ -102,9 +102,14 @@ def _wrong_code_error() -> ValidationError:
 
 def _use_code(session: Session, act: Actor, *, person_id: str, code: str) -> Factor:
     row = session.get(Totp, person_id, with_for_update=True, populate_existing=True)
-    secret = None if row is None else mfa.decrypt_totp_secret(row)
-    if row is None or secret is None:
+    if row is None:
         raise _wrong_code_error()
+    if (secret := mfa.decrypt_totp_secret(row)) is None:
+        problem = msg(
+            "Codes from your app no longer work, because the portal’s keys were replaced. Use a passkey or "
+            "recovery code, or ask an administrator to reset your two-step verification."
+        )
+        raise ValidationError([FieldError("code", problem)])
     step = totp.verify_totp_code(secret, code, act.at, row.last_step)
     if step is None:
         raise _wrong_code_error()

@@ -37,7 +37,7 @@ class EventKind(StrEnum):
 
     ``failed`` is a failed sign-in, and ``second_failed`` a failed second factor after a correct password.
     ``reset_asked`` and ``email_asked`` are requests for a password reset and an email address change.
-    ``factors_forgotten`` is a second-factor reset.
+    ``factors_forgotten`` is a second-factor reset, and ``recovered`` a recovery of the installation.
     """
 
     signed_in = "signed_in"
@@ -52,6 +52,7 @@ class EventKind(StrEnum):
     disabled = "disabled"
     enabled = "enabled"
     factors_forgotten = "factors_forgotten"
+    recovered = "recovered"
     seat_given = "seat_given"
     seat_changed = "seat_changed"
     seat_ended = "seat_ended"
@@ -139,10 +140,10 @@ def account_secured_since(
 ) -> sa.Exists:
     """Return an EXISTS clause for whether the account has been secured against an intruder since *since*.
 
-    A password reset, a second-factor reset or disabling the account counts, for as long as the event is
-    retained.
+    A password reset, a second-factor reset, disabling the account or a recovery counts, for as long as the
+    event is retained.
     """
-    kinds = (EventKind.password_reset, EventKind.disabled, EventKind.factors_forgotten)
+    kinds = (EventKind.password_reset, EventKind.disabled, EventKind.factors_forgotten, EventKind.recovered)
     return sa.exists().where(
         AccountEvent.person_id == person_id, AccountEvent.kind.in_(kinds), AccountEvent.at >= since
     )

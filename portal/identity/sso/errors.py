@@ -71,6 +71,7 @@ REASONS: Final[Mapping[str, LazyMessage]] = {
     ),
     "person-disabled": msg("This account is disabled."),
     "provider-disabled": msg("This identity provider has been disabled."),
+    "secret-unreadable": msg("The saved client secret cannot be read. An administrator must enter it again."),
     "invitation": msg("The invitation is for another company or is no longer valid."),
     "signed-in-as-other": msg("Another user is now signed in on this browser."),
 }
@@ -100,6 +101,7 @@ ADVICE: Final[Mapping[str, LazyMessage]] = {
     "no-seat": msg("Contact your company admin."),
     "person-disabled": msg("Contact the association."),
     "provider-disabled": msg("Open your personal link again, or sign in with your password."),
+    "secret-unreadable": msg("Contact the association."),
     "invitation": msg("Open the link in your invitation email again."),
     "signed-in-as-other": msg("Sign out and try again."),
 }

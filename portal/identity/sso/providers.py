@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 import sqlalchemy as sa
+from cryptography.fernet import InvalidToken
 from sqlalchemy.orm import Session
 
 from portal import db
@@ -326,7 +327,10 @@ def get_enabled_provider(session: Session, provider_id: str, *, lock: bool = Fal
 def get_oidc_client(session: Session, _act: Actor, *, provider_id: str, setup: SsoConfig) -> OidcClient:
     """Return the portal's client registration at a provider. Raises `NotFound` or `OidcError`."""
     row = get_enabled_provider(session, provider_id)
-    secret = create_cipher(setup.secret_key, "oidc").decrypt(row.secret).decode()
+    try:
+        secret = create_cipher(setup.secret_key, "oidc").decrypt(row.secret).decode()
+    except InvalidToken:
+        raise OidcError("secret-unreadable") from None
     max_age = None if row.max_age is None else timedelta(seconds=row.max_age)
     return OidcClient(
         row.issuer, row.client_id, secret, setup.redirect_uri(provider_id), max_age, tuple(row.domains)

@@ -250,6 +250,7 @@ EVENT_LABELS: dict[identity.EventKind, LazyMessage] = {
     _EventKind.disabled: msg("Account disabled"),
     _EventKind.enabled: msg("Account re-enabled"),
     _EventKind.factors_forgotten: msg("Two-step verification reset (lost device)"),
+    _EventKind.recovered: msg("Signed out after a restore from backup"),
     _EventKind.seat_given: msg("Access granted"),
     _EventKind.seat_changed: msg("Access changed"),
     _EventKind.seat_ended: msg("Access removed"),

@@ -8,11 +8,10 @@ not match the key, so the portal cannot start on a half-recovered backup. On a r
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from pathlib import Path
-from typing import Any
 
 from sqlalchemy.orm import Session
 
@@ -20,7 +19,7 @@ from portal import db
 from portal.audit import hold, integrity, log, recovery
 from portal.audit.commitment import LOG_RECOVERED, format_entry_time
 from portal.audit.recovery import FormerLog, Recovery
-from portal.audit.signed_note import is_signed_by
+from portal.audit.signed_note import Verifier, is_signed_by
 from portal.core.actor import Actor
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import LazyMessage, msg
@@ -33,6 +32,8 @@ from portal.notifications import delivery, mailer, outbox
 from portal.ops.backup import restore
 from portal.ops.backup.archive import BackupReader, open_backup_archive
 from portal.ops.backup.checkpoint_copy import CHECKPOINT_FILE
+from portal.ops.settings import changes
+from portal.ops.settings import store as settings_store
 from portal.ops.settings.service import get_effective_installation
 from portal.signoffs.answers.recovery import resume_open_rounds
 
@@ -61,23 +62,41 @@ class _Gap:
 
 
 def recover_from_backup(
-    path: Path, act: Actor, *, house: Installation, passphrase: str | None = None, newest: str | None = None
+    path: Path,
+    act: Actor,
+    *,
+    house: Installation,
+    passphrase: str | None = None,
+    newest: str | None = None,
+    on_missing_keys: Callable[[restore.MissingKeysError], None] | None = None,
 ) -> RecoveryResult:
     """Restore the backup at *path* into an empty installation, retire its log and start a new one.
 
     The arguments are those of `restore.restore_backup`, but *newest* is recorded instead of rejecting the
-    backup. Raises `PortalError` or `OSError`.
+    backup. Given *on_missing_keys*, a recovery that lacks the keys calls it before changing anything, and
+    continues with new ones. Values that they cannot decrypt stay stored, and each feature reports its own.
+    Raises `PortalError` or `OSError`.
     """
     restore.require_empty_database()
     with open_backup_archive(path) as backup:
-        restore.check_backup(house, backup, passphrase)
+        has_keys = True
+        try:
+            restore.check_backup(house, backup, passphrase)
+        except restore.MissingKeysError as error:
+            if on_missing_keys is None:
+                raise
+            on_missing_keys(error)
+            has_keys = False
         restore.clear_unused_installation(house)
-        house = _ensure_keys(house, backup, passphrase)
-        former = _describe_former_logs(house, backup.manifest, path, newest)
+        if has_keys:
+            house = _ensure_keys(house, backup, passphrase)
+        former = _describe_former_logs(house, backup, path, newest)
         house = replace(house, log_key=recovery.replace_log_key(house.log_key, former))
         loaded = restore.load_backup(
-            backup, act, house=house, check_log=lambda session: _find_log_problems(session, former[0])
+            backup, act, house=house, check_log=lambda session: _find_log_problems(session, former)
         )
+        former = db.fetch(recovery.complete_former_logs, former)
+        recovery.save_former_logs(house.log_key, former)
         mailer.configure_mailer(delivery.create_mailer(house.settings))  # The secret key may have changed.
         effective = get_effective_installation(house)  # The backup may contain an uploaded seal.
         manifest = backup.manifest
@@ -90,6 +109,8 @@ def recover_from_backup(
             _start_new_log, act, installation=effective, gap=gap, former=former
         )
         house.log_key.save_checkpoint(checkpoint)
+        if not has_keys:  # Only now, so that the log has the seal of any letter that was lost in the gap.
+            _replace_lost_seal(house, act)
         restore.record_last_backup(path, backup, loaded, act)
         restored = restore.finish_restore(loaded, act, house=house)
     db.run(log.sign_checkpoint, act, key=house.log_key)
@@ -140,12 +161,17 @@ def _ensure_keys(installation: Installation, backup: BackupReader, passphrase: s
 
 
 def _describe_former_logs(
-    installation: Installation, manifest: Mapping[str, Any], path: Path, newest: str | None
+    installation: Installation, backup: BackupReader, path: Path, newest: str | None
 ) -> list[FormerLog]:
     """Return the logs to retire, starting with the backup's. Raises `PortalError` for a foreign *newest*."""
+    manifest, lost = backup.manifest, []
+    if not restore.knows_log_key(installation, backup):
+        restore.require_unused_keys(installation)
+        vkey = manifest["log"]["key"]
+        lost.append(FormerLog(Verifier.parse(vkey).name, [vkey], manifest["checkpoint"]))
     notes = [manifest["checkpoint"], manifest.get("closing_checkpoint"), newest]
     logs = recovery.describe_logs(
-        installation.log_key, [*filter(None, notes), *restore.read_checkpoints_beside(path)]
+        installation.log_key, [*filter(None, notes), *restore.read_checkpoints_beside(path)], lost
     )
     if newest is not None and not any(recovery.is_signed_in(former, newest) for former in logs):
         raise PortalError(msg("The file given with --checkpoint does not contain a checkpoint of this log."))
@@ -157,8 +183,16 @@ def _describe_former_logs(
     return logs
 
 
-def _find_log_problems(session: Session, former: FormerLog) -> Sequence[LazyMessage]:
-    return integrity.verify_former_log(session, former).problems
+def _find_log_problems(session: Session, former: Sequence[FormerLog]) -> Sequence[LazyMessage]:
+    return integrity.verify_former_log(session, recovery.complete_former_logs(session, former)[0]).problems
+
+
+def _replace_lost_seal(installation: Installation, act: Actor) -> None:
+    """Create a self-signed seal unless the stored one can be read. An uploaded seal stays in force."""
+    stored = db.fetch(settings_store.load_sections).get(settings_store.Section.default_seal)
+    is_readable = stored and stored.decrypt(installation.settings.secrets)
+    if not is_readable and db.read(members.find_association, act):
+        changes.create_default_seal(act, installation.settings, replace=True)
 
 
 def _start_new_log(
@@ -185,7 +219,7 @@ def _start_new_log(
     if (closing := gap.closing_checkpoint) and recovery.is_signed_in(former[0], closing):
         log.store_checkpoint(session, act, former[0].verify(closing), closing)
     log.append(session, act, LOG_RECOVERED, payload["series"], payload)
-    cleanup.revoke_temporary_credentials(session, act)
+    cleanup.revoke_restored_credentials(session, act)
     outbox.cancel_messages(session, act, templates=list(outbox.SECRET_LIFETIMES))
     # Since the backup, the letter may have been sent or withdrawn.
     outbox.cancel_messages(session, act, templates=[outbox.COVER_NOTE], reason=outbox.RESTORED)

@@ -61,6 +61,14 @@ class InconsistentBackupError(PortalError):
         super().__init__(msg("The backup is inconsistent, so nothing was restored:"))
 
 
+class MissingKeysError(PortalError):
+    """The backup's keys are unavailable. ``has_secret`` is True if this installation has its secret key."""
+
+    def __init__(self, reason: LazyMessage, *, has_secret: bool) -> None:
+        self.has_secret = has_secret
+        super().__init__(reason)
+
+
 def restore_backup(
     path: Path, act: Actor, *, house: Installation, passphrase: str | None = None, newest: str | None = None
 ) -> RestoreResult:
@@ -96,14 +104,23 @@ def require_empty_database() -> None:
 
 
 def check_backup(installation: Installation, backup: BackupReader, passphrase: str | None) -> None:
-    """Raise `PortalError` unless the backup's version, the passphrase and the secret key fit. Read-only."""
+    """Raise `PortalError` for an unknown version, and `MissingKeysError` unless the keys fit. Read-only."""
     _require_known_revision(backup.manifest["revision"])
+    secrets = installation.settings.secrets
+    try:
+        if knows_log_key(installation, backup):
+            require_matching_secret(secrets, backup)
+        else:
+            _unlock_keys(installation, backup, passphrase)
+    except PortalError as error:
+        raise MissingKeysError(error.sentence, has_secret=_has_secret(secrets, backup)) from error
+
+
+def knows_log_key(installation: Installation, backup: BackupReader) -> bool:
+    """Return whether the keys folder has the key that signed the backup's log, or has retired it."""
     known = {verifier.vkey for verifier in installation.log_key.verifiers}
     known.update(*(former.vkeys for former in list_former_logs(installation.log_key)))
-    if backup.manifest["log"]["key"] in known:
-        require_matching_secret(installation.settings.secrets, backup)
-    else:
-        _unlock_keys(installation, backup, passphrase)
+    return backup.manifest["log"]["key"] in known
 
 
 def clear_unused_installation(installation: Installation) -> None:
@@ -194,11 +211,7 @@ def ensure_keys(house: Installation, backup: BackupReader, passphrase: str | Non
 
 def require_matching_secret(local_secrets: Iterable[str], backup: BackupReader) -> None:
     """Raise `PortalError` unless one of the secret keys is the one that the backup was made with."""
-    secret = backup.manifest["secret"]
-    salt = bytes.fromhex(secret["salt"])
-    if secret["fingerprint"] not in {
-        key_encryption.fingerprint_secret(candidate, salt) for candidate in local_secrets
-    }:
+    if not _has_secret(local_secrets, backup):
         raise PortalError(
             msg(
                 "Two-step verification needs the secret key that was in use when this backup was "
@@ -207,16 +220,29 @@ def require_matching_secret(local_secrets: Iterable[str], backup: BackupReader) 
         )
 
 
-def _restore_keys(installation: Installation, backup: BackupReader, passphrase: str | None) -> Installation:
-    folder = installation.settings.keys_dir
+def _has_secret(local_secrets: Iterable[str], backup: BackupReader) -> bool:
+    secret = backup.manifest["secret"]
+    salt = bytes.fromhex(secret["salt"])
+    return secret["fingerprint"] in {
+        key_encryption.fingerprint_secret(candidate, salt) for candidate in local_secrets
+    }
+
+
+def require_unused_keys(installation: Installation) -> None:
+    """Raise `PortalError` if the log key, which is about to be replaced, has signed anything."""
     if installation.log_key.memory.exists():
         raise PortalError(
             msg(
                 "The keys in %(folder)s have been used to sign a different log. Set RENSHO_DATA to "
                 "another folder.",
-                folder=folder,
+                folder=installation.settings.keys_dir,
             )
         )
+
+
+def _restore_keys(installation: Installation, backup: BackupReader, passphrase: str | None) -> Installation:
+    require_unused_keys(installation)
+    folder = installation.settings.keys_dir
     keys, secret = _unlock_keys(installation, backup, passphrase)
     for seal_file in ("seal.p12", "seal.pem"):  # These depend on the local secret, which is replaced too.
         (folder / seal_file).unlink(missing_ok=True)

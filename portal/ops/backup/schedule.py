@@ -168,7 +168,9 @@ def describe_backup(path: Path, summary: BackupSummary, *, has_keys: bool) -> di
 
 def find_last_backup(stored: Mapping[str, Record]) -> Record | None:
     """Return the record of the latest backup, manual or scheduled."""
-    backups = (stored.get(operation) for operation in (Operation.manual_backup, Operation.scheduled_backup))
+    backups = map(
+        stored.get, (Operation.manual_backup, Operation.data_disk_backup, Operation.scheduled_backup)
+    )
     return max(filter(None, backups), key=lambda record: record.at, default=None)
 
 

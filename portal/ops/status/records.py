@@ -20,6 +20,8 @@ class Operation(StrEnum):
     """An operation whose latest result is stored. The values are stored too: never rename one."""
 
     manual_backup = "manual_backup"
+    data_disk_backup = "data_disk_backup"
+    """A manual backup on the data's own disk. It must not replace the record of one that is elsewhere."""
     scheduled_backup = "scheduled_backup"
     backup_attempt = "backup_attempt"
     """A scheduled backup that is running or has failed."""

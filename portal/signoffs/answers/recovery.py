@@ -24,6 +24,7 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.recipients import RequestedSigner, list_round_recipients
 from portal.signoffs.rounds.extension import store_extension
 from portal.signoffs.rounds.queries import build_round_view
+from portal.signoffs.sign_on.models import SignOnRequest
 
 
 def resume_open_rounds(session: Session, act: Actor, *, backup_at: datetime) -> int:
@@ -34,6 +35,7 @@ def resume_open_rounds(session: Session, act: Actor, *, backup_at: datetime) -> 
     """
     require_permission(act, Permission.round_change)
     session.execute(sa.update(SignatureRequest).values(code_hash=None))
+    session.execute(sa.update(SignOnRequest).values(code_hash=None))
     # A paused round may have lost withdrawals too, or its extension.
     could_change = sa.or_(Round.deadline > backup_at, Round.paused_at.is_not(None))
     query = sa.select(Round).where(Round.state == RoundState.open, could_change)

@@ -640,6 +640,11 @@ def test_disabled_provider_rejects_new_and_pending_sign_ins(world: SsoWorld) -> 
     assert_rejected(world, "provider-disabled", world.begin)
 
 
+def test_client_secret_from_a_lost_key_is_reported(world: SsoWorld) -> None:
+    world.update("UPDATE oidc_provider SET secret = :secret", secret=b"encrypted with another key")
+    assert_rejected(world, "secret-unreadable", world.begin)
+
+
 @pytest.mark.variation
 @pytest.mark.hostile("oidc")
 def test_sign_in_fails_if_provider_is_disabled_during_token_request(world: SsoWorld) -> None:
@@ -988,7 +993,7 @@ def test_hostile_cases_cover_every_oidc_rejection_reason() -> None:
     assert len(all_cases) >= 40
     covered = {reason for reason, _ in all_cases} | {
         "unknown", "known-address", "other-person", "other-provider", "no-seat", "person-disabled", "provider-disabled",
-        "invitation", "signed-in-as-other", "userinfo-sub",
+        "invitation", "signed-in-as-other", "userinfo-sub", "secret-unreadable",
         "hosted-domain", "no-reauthentication",  # In test_presets.py.
     }  # fmt: skip
     assert covered == set(REASONS)

@@ -50,6 +50,7 @@ def carry_and_issue(scenario, installation: Installation) -> None:
         letter_id=scenario.letter_id,
         house=installation,
         accept_empty_annex=True,
+        accept_restored=True,
     )
     worker = app.make_worker(installation)
     worker._schedule = ()

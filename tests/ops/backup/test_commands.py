@@ -7,9 +7,11 @@ from urllib.error import URLError
 from urllib.request import urlopen
 
 import pytest
+from click.testing import CliRunner
 
 from portal import db
 from portal.app import create_app
+from portal.cli.backup import restore
 from portal.config import from_environment
 from tests.support.servers import running_portal
 
@@ -31,11 +33,10 @@ def test_restore_command_recreates_the_installation_in_another_folder(tmp_path):
     assert run_command(old, "init", "--admin", "officer@alliance.example", "--name", "水城 彩").exit_code == 0
     backed_up = run_command(old, "backup", str(file), RENSHO_BACKUP_PASSPHRASE_FILE=str(passphrase))
     assert backed_up.exit_code == 0, backed_up.output
-    restored = run_command(new, "restore", str(file), "--keys", str(passphrase))
+    restored = run_command(new, "restore", str(file), "--no-recover", "--keys", str(passphrase))
     assert restored.exit_code == 0, restored.output
     assert "Restored the backup dated" in restored.output
-    assert "Do not start the portal if" in restored.output  # No newer checkpoint was given.
-    assert "You can now start" not in restored.output
+    assert "You can now start" in restored.output
     old_settings, new_settings = (from_environment({"RENSHO_DATA": str(folder)}) for folder in (old, new))
     assert (
         replace(new_settings, data_dir=old_settings.data_dir, database_url=old_settings.database_url)
@@ -53,7 +54,9 @@ def test_template_cache_is_not_backed_up_and_does_not_hinder_a_restore(tmp_path)
         (data / "template-cache" / f"compiled-{data.name}").write_text("bytecode")
     run_command(old, "init")
     assert run_command(old, "backup", str(file), **env).exit_code == 0
-    restored = run_command(new, "restore", str(file), **env)
+    restored = run_command(
+        new, "restore", str(file), "--checkpoint", str(old / "keys" / "checkpoint.last"), **env
+    )
     assert "Restored the backup dated" in restored.output
     assert [path.name for path in new.rglob("compiled-*")] == ["compiled-new"]
 
@@ -81,8 +84,8 @@ def test_restore_at_a_terminal_does_not_prompt(tmp_path, monkeypatch):
     run_command(old, "backup", file, **env)
     terminal = SimpleNamespace(isatty=lambda: True)
     monkeypatch.setattr("portal.cli.backup.sys", SimpleNamespace(stdin=terminal))
-    restored = run_command(tmp_path / "new", "restore", file, **env)
-    assert "Restore again with --recover" in restored.output
+    restored = run_command(tmp_path / "new", "restore", file, "--no-recover", **env)
+    assert "You can now start" in restored.output
     assert "The last backup was created" in run_command(tmp_path / "new", "doctor").output
 
 
@@ -96,7 +99,9 @@ def test_restore_replaces_a_running_portal_that_nobody_has_set_up(tmp_path):
     with running_portal(new, workers=1) as running:
         run_command(new, "worker", "--once")
         os.chown(new / "keys", owner, -1)
-        mistyped = run_command(new, "restore", file, RENSHO_BACKUP_PASSPHRASE="another passphrase")
+        mistyped = run_command(
+            new, "restore", file, "--recover", RENSHO_BACKUP_PASSPHRASE="another passphrase"
+        )
         assert "passphrase is incorrect" in mistyped.output
         restored = run_command(new, "restore", file, "--recover", **env)
         assert restored.exit_code == 0, restored.output
@@ -105,4 +110,32 @@ def test_restore_replaces_a_running_portal_that_nobody_has_set_up(tmp_path):
         with pytest.raises(URLError, match="refused"):
             urlopen(running.url, timeout=5)
     assert {(new / name).stat().st_uid for name in ("keys/secret", "files/owner", "rensho.db")} == {owner}
+    assert "The log is intact" in run_command(new, "doctor").output
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    "options", [(), ("--new-keys",), ("--no-recover", "--new-keys"), ("--checkpoint", "last", "--new-keys")]
+)
+def test_restore_without_a_choice_creates_nothing(tmp_path, options):
+    env = {"RENSHO_DATA": str(tmp_path / "new")}
+    result = CliRunner().invoke(restore, ["night.rensho", *options], env=env)
+    assert result.exit_code == 2
+    assert "--recover" in result.output
+    assert not (tmp_path / "new").exists()
+
+
+@pytest.mark.integration
+def test_wrong_passphrase_stops_a_recovery_unless_new_keys_are_accepted(tmp_path):
+    old, new, file = tmp_path / "old", tmp_path / "new", str(tmp_path / "night.rensho")
+    run_command(old, "init", "--admin", "officer@alliance.example", "--name", "Aya")
+    run_command(old, "backup", file, RENSHO_BACKUP_PASSPHRASE="three words and some more")
+    env = {"RENSHO_BACKUP_PASSPHRASE": "another passphrase"}
+    for options, status in ((["--recover"], 1), (["--recover", "--new-keys"], 0)):
+        result = run_command(new, "restore", file, *options, **env)
+        assert result.exit_code == status, result.output
+        before, restored, _after = result.output.partition("Restored the backup")
+        assert bool(restored) == (status == 0)
+        assert "passphrase is incorrect" in before
+        assert "Authenticator apps" in before
     assert "The log is intact" in run_command(new, "doctor").output

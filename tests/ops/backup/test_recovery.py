@@ -7,17 +7,24 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from io import BytesIO
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 import sqlalchemy as sa
 from lxml import html
 
 from portal import app, db
+from portal.api.webhooks import delivery as webhook_delivery
+from portal.api.webhooks import service as webhooks
 from portal.audit import integrity, keys, log, recovery
+from portal.audit.commitment import KEY_CHANGED
 from portal.campaigns import service as campaigns
 from portal.core.actor import system_actor
-from portal.core.errors import Conflict, PortalError
+from portal.core.errors import Conflict, PortalError, ValidationError
 from portal.core.ids import new_id
+from portal.identity.mfa import service as mfa
+from portal.identity.mfa import totp
+from portal.identity.mfa import verification as mfa_verification
 from portal.letters import embargo
 from portal.letters import service as letters
 from portal.letters.installation import Installation, open_installation
@@ -29,6 +36,7 @@ from portal.letters.verification import service as verification
 from portal.notifications import delivery, mailer, outbox
 from portal.ops.backup import create, restore
 from portal.ops.backup import recovery as backup_recovery
+from portal.ops.settings import changes, seals
 from portal.ops.settings.service import use_stored_settings
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.verification import verify_logged
@@ -40,6 +48,7 @@ from tests.letters.authorities import FakeAuthorities
 from tests.letters.verification.test_specimens import bypass_sandbox, change_rendering
 from tests.letters.world import _build_settings
 from tests.ops.backup.conftest import carry_and_issue, stamp_head_revision
+from tests.ops.settings import fakes
 from tests.ops.settings.test_issuance import install_seal
 from tests.signoffs.requests import helpers as requests
 from tests.signoffs.scenario import create_test_campaign
@@ -527,3 +536,98 @@ def test_lost_letter_is_recognised_after_the_uploaded_seal_is_replaced(
     new = use_stored_settings(recover(backup, create_empty_installation("sqlite")).installation)
     install_seal(new, "Second")
     assert verification.check_upload(lost.pdf, house=new).verdict.finding == "record_lost"
+
+
+# --- New keys ---
+
+
+def recover_with_new_keys(database, installation, target: Installation, path: Path) -> Installation:
+    """Recover *target*, under another secret key, from a backup of *installation* that has no keys."""
+    current = db.get_database()
+    db.set_database(database)
+    stamp_head_revision(database)
+    create.create_backup(path, system(), house=installation)
+    db.set_database(current)
+    (target.settings.keys_dir / "seal.p12").unlink()
+    target = open_installation(replace(target.settings, secret_key="n" * 40))
+    with pytest.raises(restore.MissingKeysError):
+        recover(path, target)
+    errors = []
+    recover(path, target, on_missing_keys=errors.append)
+    assert [error.has_secret for error in errors] == [False]
+    return use_stored_settings(open_installation(target.settings))
+
+
+@sqlite_only
+@pytest.mark.integration
+def test_new_keys_issue_new_letters_and_old_ones_verify(
+    database, scenario, installation, create_empty_installation, tmp_path
+):
+    changes.create_default_seal(system(), installation.settings)
+    installation = use_stored_settings(installation).current()
+    carry_and_issue(scenario, installation)
+    old_letter = download(scenario, installation, scenario.letter_id)
+    key = keys.rotate_log_key(installation.settings.keys_dir / "log.seed", installation.log_key.origin)
+    db.run(log.append, system(), KEY_CHANGED, "key", {"vkey": key.vkey, "before": old_letter.vkey})
+    open_next_vote(scenario)
+    secret, person_id = totp.new_secret(), scenario.staff.person_id
+    db.run(mfa.store_totp_secret, system(), person_id=person_id, secret=secret)
+
+    target = create_empty_installation("sqlite")
+    new = recover_with_new_keys(database, replace(installation, log_key=key), target, tmp_path / "bare.zip")
+
+    assert verification.check_upload(old_letter.pdf, house=new).genuine
+    assert recovery.list_former_logs(new.log_key)[0].vkeys == [key.vkey, old_letter.vkey]
+    assert db.fetch(recovery.list_recoveries)[0].seal == old_letter.certificate
+    carry_and_issue(scenario, new)
+    new_letter = download(scenario, new.current(), scenario.letter_id)
+    assert new_letter.verifies_offline()
+    assert new_letter.certificate != old_letter.certificate
+    assert_log_is_intact(new)
+    assert db.fetch(mfa.enrolled_factors, person_id).has_second_factor
+    with pytest.raises(ValidationError) as rejection:
+        db.run(mfa_verification._use_code, system(), person_id=person_id, code="123456")
+    assert "keys were replaced" in rejection.value.problems[0].sentence.render("en")
+
+
+@sqlite_only
+@pytest.mark.integration
+def test_new_keys_stop_an_uploaded_seal_and_webhooks_until_they_are_replaced(
+    database, scenario, installation, create_empty_installation, tmp_path, monkeypatch
+):
+    carry_and_issue(scenario, installation)
+    settings = installation.settings
+    seal = seals.check_upload(fakes.make_certificate_file(), fakes.PASSPHRASE, settings, system().at)
+    db.run(changes.save_seal, system(), settings=settings, seal=seal)
+    endpoint = {"url": "http://127.0.0.1:9/", "kinds": (), "loopback": True}
+    db.run(webhooks.register_endpoint, scenario.staff, secret_key=settings.secrets, **endpoint)
+
+    target = create_empty_installation("sqlite")
+    new = recover_with_new_keys(database, installation, target, tmp_path / "bare.zip").current()
+
+    assert list(new.unreadable_settings) == ["seal"]
+    assert new.sealer.fingerprint == seal.sealer.fingerprint
+    send = Mock(return_value=(204, "", timedelta(0)))
+    monkeypatch.setattr(webhook_delivery, "_send_webhook", send)
+    deliver = webhook_delivery.make_webhook_handler(new.settings.secrets)
+    payload = {"endpoint": query("SELECT id FROM webhook_endpoint")[0], "position": 0}
+    deliver(system(), payload)
+    assert not send.called
+    assert "cannot be read" in query("SELECT detail FROM webhook_attempt")[0]
+    arguments = {"endpoint_id": payload["endpoint"], "secret_key": new.settings.secrets}
+    db.run(webhooks.rotate_endpoint_secret, system(), **arguments)
+    deliver(system(), payload)
+    assert send.called
+
+
+@sqlite_only
+@pytest.mark.integration
+@pytest.mark.variation
+def test_new_keys_never_overwrite_the_key_of_another_log(
+    database, scenario, installation, create_empty_installation, tmp_path
+):
+    carry_and_issue(scenario, installation)
+    target = create_empty_installation("sqlite")
+    target.log_key.save_checkpoint(target.log_key.sign(1, bytes(32)))
+    with pytest.raises(PortalError, match="different log"):
+        recover_with_new_keys(database, installation, target, tmp_path / "bare.zip")
