@@ -9,6 +9,7 @@ from typing import Any, Final
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import msg
 from portal.core.recipient_lines import get_recipient_lines, list_recipient_blocks
+from portal.lib.company_names import get_legal_key
 from portal.members.registry.printing import check_address, check_printable
 
 KEYS: Final = ("recipients", "cc")
@@ -54,6 +55,12 @@ def normalize_addressee(addressee: Mapping[str, Any], previous: Mapping[str, Any
     }
     details = {key: value for key, value in addressee.items() if key not in {*KEYS, "recipient_lines"}}
     return details | get_recipient_lists(lists) | get_recipient_lines({**previous, **addressee, **lists})
+
+
+def is_same_organization(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
+    """Return whether two addressees have the same names, apart from a translation that only one has."""
+    first, second = (set(map(get_legal_key, filter(None, each["names"].values()))) for each in (one, other))
+    return bool(first and second) and (first <= second or second <= first)
 
 
 def remove_recipients(addressee: Mapping[str, Any]) -> dict[str, Any]:

@@ -71,6 +71,16 @@ class DeliveryView:
     exhibit_files: tuple[Attachment, ...] = ()
 
 
+def list_failures(deliveries: Sequence[DeliveryView]) -> tuple[DeliveryView, ...]:
+    """Return the failed deliveries that no new attempt has followed."""
+    return tuple(
+        failed
+        for failed in deliveries
+        if failed.failed_at
+        and not any(later.prepared_at > max(failed.prepared_at, failed.failed_at) for later in deliveries)
+    )
+
+
 def list_unknown_outcomes(deliveries: Sequence[DeliveryView]) -> tuple[DeliveryView, ...]:
     """Return the emails that may or may not have been sent, and that no new attempt has followed."""
     latest = max((delivery.prepared_at for delivery in deliveries), default=None)
@@ -143,14 +153,7 @@ class IssueCorrespondence:
     @property
     def failures(self) -> tuple[DeliveryView, ...]:
         """The failed deliveries that no new attempt has followed."""
-        return tuple(
-            failed
-            for failed in self.deliveries
-            if failed.failed_at
-            and not any(
-                later.prepared_at > max(failed.prepared_at, failed.failed_at) for later in self.deliveries
-            )
-        )
+        return list_failures(self.deliveries)
 
 
 @dataclass(frozen=True)

@@ -36,10 +36,11 @@ ASSESSMENT_LABELS: dict[str, Any] = {key: _l(label.msgid) for key, label in labe
 class LetterEmailForm(Form):
     """Email a letter to its recipient."""
 
-    to = StringField(_l("To"), [InputRequired(), Length(max=4_000)], render_kw=_EMAIL_LIST_ATTRS)
+    to = StringField(_l("To"), [Length(max=4_000)], render_kw=_EMAIL_LIST_ATTRS)
     cc = StringField(_l("Cc (optional)"), [Length(max=4_000)], render_kw=_EMAIL_LIST_ATTRS)
     subject = StringField(_l("Subject"), [InputRequired()])
     note = TextAreaField(_l("Cover note"), [InputRequired()])
+    copy_note = TextAreaField(_l("Note for copies"))
     exhibits = SelectMultipleField(
         _l("Also attach"), coerce=int, validate_choice=False, option_widget=CheckboxInput()
     )

@@ -1,14 +1,14 @@
 """Email an issued letter to its recipient.
 
-Every address gets its own copy of one email, with the same To and Cc headers, so that a refusal or a bounce
-concerns exactly one delivery. For Microsoft Graph, the queue joins the copies into one request.
-`portal.correspondence.email_outcomes` records the outcome of each copy.
+To and Cc get separate emails, as do addresses in To that get different editions. Each email is queued once
+for each of its addresses, so that a refusal or a bounce concerns exactly one delivery. For Microsoft Graph,
+the queue joins those messages into one request. `portal.correspondence.email_outcomes` records each outcome.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import UTC, date, datetime
 from math import ceil
 from typing import Any, Final
@@ -33,7 +33,8 @@ from portal.core.i18n.salutations import build_salutation
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.correspondence import validators
-from portal.correspondence.dto import DeliveryView, build_delivery_view, list_unknown_outcomes
+from portal.correspondence.dto import DeliveryView, build_delivery_view, list_failures, list_unknown_outcomes
+from portal.correspondence.earlier_addresses import EarlierAddresses, load_earlier_addresses
 from portal.correspondence.edition_files import EditionFile, list_edition_files
 from portal.correspondence.models import Delivery, DeliveryChannel, DeliveryState
 from portal.correspondence.service import get_correspondence_issue, hide_secret_entry, log_delivery
@@ -49,7 +50,7 @@ from portal.letters.record.editions import is_confidential
 from portal.letters.record.schema import EditionKind
 from portal.letters.register.addenda import LetterAddenda
 from portal.notifications import headers, outbox
-from portal.notifications.content.composition import MAX_ATTACHMENT_BYTES, get_attachment_limit
+from portal.notifications.content.composition import get_attachment_limit
 from portal.notifications.mailer import PermanentMailError
 
 MAX_ADDRESSES: Final = 20
@@ -64,15 +65,18 @@ _MAX_GRAPH_SUBJECT_LENGTH: Final = 255
 class LetterEmail:
     """An email from staff. An item of ``to`` or ``cc`` may hold several addresses. None means the default.
 
-    ``exhibits`` has the numbers of the exhibits whose PDFs to attach.
+    ``cc`` has a default only if ``to`` is None too. ``edition`` overrides what the To addresses got before.
+    ``copy_note`` replaces ``note`` for copies, and for any other address that does not get the draft's
+    edition. ``exhibits`` has the numbers of the exhibits whose PDFs to attach.
     """
 
-    to: Sequence[str]
-    cc: Sequence[str] = ()
+    to: Sequence[str] | None = None
+    cc: Sequence[str] | None = None
     subject: str | None = None
     note: str | None = None
-    edition: EditionKind = EditionKind.addressee
-    exhibits: Collection[int] = ()
+    edition: EditionKind | None = None
+    exhibits: Collection[int] | None = None
+    copy_note: str | None = None
 
 
 @dataclass(frozen=True)
@@ -86,25 +90,14 @@ class Enclosure:
 
 
 @dataclass(frozen=True)
-class EmailDraft:
-    """The email that the portal proposes for a letter, and whatever prevents sending it.
+class EditionEmail:
+    """One edition's attachments and default note. ``exhibit_pdfs`` are those that it may enclose."""
 
-    ``earlier`` holds the letter's existing deliveries, oldest first. ``exhibit_pdfs`` are those that the
-    edition may enclose.
-    """
-
-    issue: IssueView
-    language: str
-    to: str
-    subject: str
+    edition: EditionKind
     note: str
     enclosures: tuple[Enclosure, ...]
-    earlier: tuple[DeliveryView, ...]
-    is_rehearsal: bool
-    has_mail_server: bool
-    edition: EditionKind = EditionKind.addressee
-    size_limit: int = MAX_ATTACHMENT_BYTES
-    exhibit_pdfs: tuple[EditionFile, ...] = ()
+    exhibit_pdfs: tuple[EditionFile, ...]
+    size_limit: int
 
     @property
     def room(self) -> int:
@@ -115,17 +108,6 @@ class EmailDraft:
     def attachable(self) -> dict[int, EditionFile]:
         """The PDFs that fit in the email with the letter, by exhibit number."""
         return {file.exhibit.number: file for file in self.exhibit_pdfs if file.exhibit.size <= self.room}
-
-    @property
-    def unknown_outcomes(self) -> tuple[DeliveryView, ...]:
-        """The emails that sending this one may duplicate."""
-        return list_unknown_outcomes(self.earlier)
-
-    @property
-    def version(self) -> str:
-        """A value that changes when someone else sends the letter or the attachments change."""
-        issue_ids = ",".join(enclosure.issue_id for enclosure in self.enclosures)
-        return f"{len(self.earlier)}:{self.edition}:{issue_ids}"
 
     @property
     def size_error(self) -> Conflict | None:
@@ -139,27 +121,49 @@ class EmailDraft:
         return Conflict(message) if size > self.size_limit else None
 
 
+@dataclass(frozen=True)
+class EmailDraft:
+    """The emails that the portal proposes for a letter, and whatever prevents sending them.
+
+    ``main`` is for To and ``copy`` for Cc. ``earlier`` holds the letter's existing deliveries, oldest first.
+    """
+
+    issue: IssueView
+    language: str
+    subject: str
+    main: EditionEmail
+    copy: EditionEmail
+    addresses: EarlierAddresses
+    is_restricted: bool
+    """Whether ``main`` is only for ``addresses.confidential``, so that the rest of To get ``copy``."""
+    earlier: tuple[DeliveryView, ...]
+    is_rehearsal: bool
+    has_mail_server: bool
+
+    @property
+    def unknown_outcomes(self) -> tuple[DeliveryView, ...]:
+        """The emails that sending this one may duplicate."""
+        return list_unknown_outcomes(self.earlier)
+
+    @property
+    def version(self) -> str:
+        """A value that changes when someone else sends the letter or the attachments change."""
+        issue_ids = ",".join(enclosure.issue_id for enclosure in self.main.enclosures)
+        return f"{len(self.earlier)}:{self.main.edition}:{issue_ids}"
+
+
 def build_draft(
-    session: Session,
-    act: Actor,
-    *,
-    issue_id: str,
-    house: Installation,
-    edition: EditionKind = EditionKind.addressee,
+    session: Session, act: Actor, *, issue_id: str, house: Installation, edition: EditionKind | None = None
 ) -> EmailDraft:
-    """Return the default email for a letter. Raise `Conflict` unless the letter is in force."""
+    """Return the default emails for a letter. Raise `Conflict` unless the letter is in force.
+
+    Without *edition*, each To address keeps its own. A new one gets the public edition if any To address of
+    the case did, because that recipient may publish what it gets.
+    """
     require_permission(act, Permission.delivery_record)
     issue = get_correspondence_issue(session, act, issue_id=issue_id)
     letters.require_in_force(issue)
-    addenda = letters.get_addenda(session, act, issue_id=issue.id, name=edition)
     record = issue.editions[0].projection
-    preferred = record.get("presentation", {}).get("recipient_language") or record.get("prevails")
-    language = match_language(preferred or record["languages"][0]) or SOURCE_LANGUAGE
-    supplements = [
-        supplement
-        for supplement in letters.list_campaign_issues(session, issue.campaign_id)
-        if supplement.reference in addenda.active_supplements
-    ]
     rows = session.scalars(
         sa.select(Delivery)
         .where(Delivery.issue_id == issue_id, Delivery.void_reason.is_(None))
@@ -170,44 +174,69 @@ def build_draft(
         subject=multilingual_message(record["subject"]),
         reference=issue.reference,
     )
-    enclosures = tuple(_build_enclosure(one, edition) for one in (issue, *supplements))
-    settings = house.current().settings
-    files = list_edition_files(session, issue, _get_edition(issue, edition))
-    draft = EmailDraft(
+    language, settings = _get_language(record), house.current().settings
+    addresses = load_earlier_addresses(session, issue)
+    is_public = addresses.is_public_case and not addresses.confidential
+    default = EditionKind.public if is_public else EditionKind.addressee
+    limit = get_attachment_limit(uses_graph=settings.uses_graph)
+    return EmailDraft(
         issue=issue,
         language=language,
-        to="",
         subject=headers.shorten_subject(subject.render(language)),
-        note=_build_cover_note(record, addenda, language, enclosures),
-        enclosures=enclosures,
+        main=_build_edition_email(session, act, issue, edition or default, limit, is_copy=False),
+        copy=_build_edition_email(session, act, issue, EditionKind.public, limit, is_copy=True),
+        addresses=addresses,
+        is_restricted=edition is None and addresses.is_public_case and not is_public,
         earlier=tuple(build_delivery_view(act, row) for row in rows),
         is_rehearsal=record["rehearsal"] or settings.rehearsal,
         has_mail_server=settings.mail != "inbox",
-        edition=edition,
-        size_limit=get_attachment_limit(uses_graph=settings.uses_graph),
-        exhibit_pdfs=tuple(file for file in files if file.exhibit.is_pdf),
     )
-    on_record = campaigns.get_campaign(session, act, issue.campaign_id).addressee.get("email")
-    addresses = [on_record] if on_record else _list_last_addresses(session, issue)
-    return replace(draft, to=", ".join(address for address in addresses if not _was_sent(draft, address)))
 
 
-def _list_last_addresses(session: Session, issue: IssueView) -> list[str]:
-    """Return the To addresses of the case's last email with a letter to the same recipient."""
-    names = issue.editions[0].projection["addressee"]["names"]
-    issue_ids = [
-        other.id
-        for other in letters.list_campaign_issues(session, issue.campaign_id)
-        if other.editions and other.editions[0].projection["addressee"]["names"] == names
+def propose_email(draft: EmailDraft) -> dict[str, Any]:
+    """Return the defaults for the fields of `LetterEmail`, except ``edition``.
+
+    After a failure, start from that email, so that only the address needs correcting.
+    """
+    unsent = [one for one in (*list_failures(draft.earlier), *draft.unknown_outcomes) if one.subject]
+    to = [one.to_text for one in unsent if not one.is_copy] if unsent else draft.addresses.to
+    cc = [one.to_text for one in unsent if one.is_copy] if unsent else draft.addresses.cc
+    # The recipient edition's note may name companies that the public edition omits.
+    notes = {(one.is_copy, one.is_public_edition): one.cover_note for one in unsent}
+    digests = {file.digest for one in unsent for file in one.exhibit_files}
+    return {
+        "to": [address for address in to if not _was_sent(draft, address)],
+        "cc": [address for address in cc if not _was_sent(draft, address)],
+        "subject": unsent[0].subject if unsent else draft.subject,
+        "note": notes.get((False, draft.main.edition is EditionKind.public), draft.main.note),
+        "copy_note": notes.get((True, True), draft.copy.note),
+        "exhibits": [n for n, file in draft.main.attachable.items() if file.exhibit.sha256 in digests],
+    }
+
+
+def _get_language(record: Mapping[str, Any]) -> str:
+    preferred = record.get("presentation", {}).get("recipient_language") or record.get("prevails")
+    return match_language(preferred or record["languages"][0]) or SOURCE_LANGUAGE
+
+
+def _build_edition_email(
+    session: Session, act: Actor, issue: IssueView, edition: EditionKind, size_limit: int, *, is_copy: bool
+) -> EditionEmail:
+    addenda = letters.get_addenda(session, act, issue_id=issue.id, name=edition)
+    supplements = [
+        supplement
+        for supplement in letters.list_campaign_issues(session, issue.campaign_id)
+        if supplement.reference in addenda.active_supplements
     ]
-    query = sa.select(Delivery).where(Delivery.issue_id.in_(issue_ids), Delivery.message_key.is_not(None))
-    rows = session.scalars(
-        query.where(Delivery.state != DeliveryState.failed, Delivery.void_reason.is_(None)).order_by(
-            Delivery.id
-        )
-    ).all()
-    last = (row.to_text for row in rows if row.prepared_at == rows[-1].prepared_at and not row.is_copy)
-    return list(dict.fromkeys(last))
+    enclosures = tuple(_build_enclosure(one, edition) for one in (issue, *supplements))
+    files = list_edition_files(session, issue, _get_edition(issue, edition))
+    return EditionEmail(
+        edition=edition,
+        note=_build_cover_note(issue.editions[0].projection, addenda, enclosures, is_copy=is_copy),
+        enclosures=enclosures,
+        exhibit_pdfs=tuple(file for file in files if file.exhibit.is_pdf),
+        size_limit=size_limit,
+    )
 
 
 def _get_edition(issue: IssueView, kind: EditionKind) -> EditionView:
@@ -221,8 +250,9 @@ def _build_enclosure(issue: IssueView, kind: EditionKind) -> Enclosure:
 
 
 def _build_cover_note(
-    record: Mapping[str, Any], addenda: LetterAddenda, language: str, enclosures: Sequence[Enclosure]
+    record: Mapping[str, Any], addenda: LetterAddenda, enclosures: Sequence[Enclosure], *, is_copy: bool
 ) -> str:
+    language = _get_language(record)
     company, person = (
         get_localized_text(record["addressee"].get(key), language) for key in ("names", "person")
     )
@@ -235,7 +265,7 @@ def _build_cover_note(
         if block["kind"] == "salutation" and language != "ja"
     )
     paragraphs = [
-        next(salutations, build_salutation(company, person)),
+        None if is_copy else next(salutations, build_salutation(company, person)),
         # A finished PDF prints its own date and number, which may differ from the record's.
         msg(
             "Please find attached the letter “%(subject)s” from %(association)s. Its verification "
@@ -253,6 +283,9 @@ def _build_cover_note(
             day=format_date(letter, day, language) if is_american(letter) else lazy_date(day),
             reference=record["reference"],
         ),
+        msg("The letter is addressed to %(name)s.", name=multilingual_message(record["addressee"]["names"]))
+        if is_copy
+        else None,
         msg("This edition may include names or details that are not public. Please do not publish it.")
         if any(enclosure.is_confidential for enclosure in enclosures)
         else None,
@@ -271,11 +304,13 @@ def send_letter(
     email: LetterEmail,
     house: Installation,
     seen: str | None = None,
+    again: bool = False,
 ) -> tuple[DeliveryView, ...]:
     """Queue the letter and its supplements for each address, and return the letter's new deliveries.
 
     *seen* is the `EmailDraft.version` that the user reviewed. Raise `Conflict` if that is out of date, or if
     the letter is not in force, is too large, or has been emailed to one of the addresses without failing.
+    *again* allows the last of these.
     An email whose outcome is unknown is repeated only with *seen*, which shows that a person decided to.
     Raise `ValidationError` for exhibits that the edition cannot enclose or that do not fit.
     """
@@ -283,8 +318,6 @@ def send_letter(
     require_no_hold(session)
     campaigns.lock_campaign(session, letters.get_issue(session, act, issue_id).campaign_id)
     draft = build_draft(session, act, issue_id=issue_id, house=house, edition=email.edition)
-    if draft.size_error:
-        raise draft.size_error
     if seen not in {None, draft.version}:
         raise Conflict(
             msg(
@@ -292,52 +325,65 @@ def send_letter(
                 "opened the page. Check them before you send."
             )
         )
-    to, cc = _validate_recipients(email)
-    _require_unsent(draft, [*to, *cc], is_reviewed=seen is not None)
-    subject = headers.to_single_line(draft.subject if email.subject is None else email.subject)
+    given = {name: value for name, value in vars(email).items() if value is not None}
+    values = propose_email(draft) | ({} if email.to is None else {"cc": ()}) | given
+    to, cc = _validate_recipients(draft, values["to"], values["cc"])
+    if not again:
+        _require_unsent(draft, [*to, *cc], is_reviewed=seen is not None)
     longest = _MAX_GRAPH_SUBJECT_LENGTH if house.current().settings.uses_graph else _MAX_SUBJECT_LENGTH
-    subject = validators.validate_required_text("subject", subject, longest)
-    note = validators.validate_required_text("note", draft.note if email.note is None else email.note)
-    context = {
-        "to": to,
-        "cc": cc,
-        "subject": subject,
-        "note": note,
-        "verify_url": draft.issue.editions[0].projection["verify_url"],
-        "is_rehearsal": draft.is_rehearsal,
-        "issue_id": issue_id,
-        "issue_ids": [enclosure.issue_id for enclosure in draft.enclosures],
-    }
-    files = _select_exhibit_files(draft, email.exhibits)
-    rows = [
-        row for address in (*to, *cc) for row in _queue_copy(session, act, draft, address, context, files)
+    subject = validators.validate_required_text("subject", headers.to_single_line(values["subject"]), longest)
+    if missing := set(values["exhibits"]) - draft.main.attachable.keys():
+        message = msg("Exhibit %(n)s can no longer be attached. Check the attachments.", n=min(missing))
+        raise ValidationError([FieldError("exhibits", message)])
+
+    public = [
+        one for one in to if draft.is_restricted and address_key(one) not in draft.addresses.confidential
     ]
+    groups = (
+        ([address for address in to if address not in public], draft.main, "note", False),
+        (public, draft.copy, "copy_note", False),
+        (cc, draft.copy, "copy_note", True),
+    )
+    rows = []
+    for addresses, content, note_field, is_copy in groups:
+        if addresses:
+            note = validators.validate_required_text(note_field, values[note_field])
+            files = _select_exhibit_files(content, values["exhibits"])
+            outgoing = _OutgoingEmail(addresses, subject, note, content, files, is_copy)
+            rows += _queue_email(session, act, draft, outgoing)
     for row in rows:
         log_delivery(session, act, row, "queued")
     return tuple(build_delivery_view(act, row) for row in rows if row.issue_id == issue_id)
 
 
-def _validate_recipients(email: LetterEmail) -> tuple[list[str], list[str]]:
-    """Return the To and Cc addresses. An address that is given twice keeps its first position."""
-    to = {address_key(address): address for address in validators.validate_addresses("to", email.to)}
-    cc = {address_key(address): address for address in validators.validate_addresses("cc", email.cc)}
-    if not to:
+def _validate_recipients(
+    draft: EmailDraft, to_entries: Sequence[str], cc_entries: Sequence[str]
+) -> tuple[list[str], list[str]]:
+    """Return the To and Cc addresses. One that started in Cc stays there; any other in both is in To.
+
+    To may be empty only if there are copies of a letter that has already gone to its recipient.
+    """
+    to = {address_key(address): address for address in validators.validate_addresses("to", to_entries)}
+    cc = {address_key(address): address for address in validators.validate_addresses("cc", cc_entries)}
+    if not to and not (cc and any(not one.is_copy for one in draft.earlier)):
         raise ValidationError([FieldError("to", msg("Enter the recipient’s email address."))])
-    if len(to | cc) > MAX_ADDRESSES:
+    everyone = to | cc
+    if len(everyone) > MAX_ADDRESSES:
         message = msg("Enter no more than %(n)s addresses in To and Cc together.", n=MAX_ADDRESSES)
         raise ValidationError([FieldError("to", message)])
-    return list(to.values()), [address for key, address in cc.items() if key not in to]
+    to = {key: address for key, address in to.items() if key not in draft.addresses.copies}
+    return list(to.values()), [address for key, address in everyone.items() if key not in to]
 
 
-def _select_exhibit_files(draft: EmailDraft, numbers: Collection[int]) -> list[outbox.MailAttachment]:
-    if missing := set(numbers) - draft.attachable.keys():
-        message = msg("Exhibit %(n)s can no longer be attached. Check the attachments.", n=min(missing))
-        raise ValidationError([FieldError("exhibits", message)])
-    files = [file for number, file in draft.attachable.items() if number in numbers]
-    if sum(file.exhibit.size for file in files) > draft.room:
+def _select_exhibit_files(content: EditionEmail, numbers: Collection[int]) -> list[outbox.MailAttachment]:
+    """Return those of the exhibits that the edition may enclose. Raise an error if the email is too large."""
+    if content.size_error:
+        raise content.size_error
+    files = [file for file in content.exhibit_pdfs if file.exhibit.number in numbers]
+    if sum(file.exhibit.size for file in files) > content.room:
         message = msg(
             "Only %(size)s KB of exhibits fit in the email. Select fewer, and send the others another way.",
-            size=draft.room // 1024,
+            size=content.room // 1024,
         )
         raise ValidationError([FieldError("exhibits", message)])
     return [outbox.MailAttachment(file.name, "application/pdf", file.exhibit.sha256) for file in files]
@@ -365,47 +411,65 @@ def _require_unsent(draft: EmailDraft, addresses: Sequence[str], *, is_reviewed:
         )
 
 
-def _queue_copy(
-    session: Session,
-    act: Actor,
-    draft: EmailDraft,
-    address: str,
-    context: Mapping[str, Any],
-    files: Sequence[outbox.MailAttachment],
-) -> list[Delivery]:
-    key = f"{outbox.COVER_NOTE}:{new_id()}"
-    outbox.enqueue_message(
-        session,
-        act,
-        key=key,
-        to=address,
-        language=draft.language,
-        template=outbox.COVER_NOTE,
-        context={**context, "exhibit_names": [file.name for file in files]},
-        attachments=[*(enclosure.file for enclosure in draft.enclosures), *files],
-    )
-    rows = [
-        Delivery(
-            id=new_id(),
-            issue_id=enclosure.issue_id,
-            channel=DeliveryChannel.email,
-            state=DeliveryState.queued,
-            to_text=address,
-            prepared_at=act.at,
-            prepared_by=act.person_id,
-            message_key=key,
-            is_copy=address in context["cc"],
-            subject=context["subject"],
-            is_public_edition=draft.edition is EditionKind.public,
-            cover_note=context["note"],
+@dataclass(frozen=True)
+class _OutgoingEmail:
+    addresses: list[str]
+    subject: str
+    note: str
+    content: EditionEmail
+    files: Sequence[outbox.MailAttachment]
+    is_copy: bool
+
+
+def _queue_email(session: Session, act: Actor, draft: EmailDraft, email: _OutgoingEmail) -> list[Delivery]:
+    """Queue a message for each address. Their keys differ only after the last colon."""
+    enclosures, prefix = email.content.enclosures, f"{outbox.COVER_NOTE}:{new_id()}"
+    context = {
+        "to": email.addresses,
+        "cc": [],
+        "subject": email.subject,
+        "note": email.note,
+        "verify_url": draft.issue.editions[0].projection["verify_url"],
+        "is_rehearsal": draft.is_rehearsal,
+        "issue_id": draft.issue.id,
+        "issue_ids": [enclosure.issue_id for enclosure in enclosures],
+        "exhibit_names": [file.name for file in email.files],
+    }
+    rows = []
+    for address in email.addresses:
+        key = f"{prefix}:{new_id()}"
+        outbox.enqueue_message(
+            session,
+            act,
+            key=key,
+            to=address,
+            language=draft.language,
+            template=outbox.COVER_NOTE,
+            context=context,
+            attachments=[*(enclosure.file for enclosure in enclosures), *email.files],
         )
-        for enclosure in draft.enclosures
-    ]
-    if files:  # The first row is the letter's, and the others are its supplements'.
-        rows[0].exhibit_files = [{"name": file.name, "digest": file.digest} for file in files]
+        rows += [
+            Delivery(
+                id=new_id(),
+                issue_id=enclosure.issue_id,
+                channel=DeliveryChannel.email,
+                state=DeliveryState.queued,
+                to_text=address,
+                prepared_at=act.at,
+                prepared_by=act.person_id,
+                message_key=key,
+                is_copy=email.is_copy,
+                subject=email.subject,
+                is_public_edition=email.content.edition is EditionKind.public,
+                cover_note=email.note,
+            )
+            for enclosure in enclosures
+        ]
     session.add_all(rows)
     for row in rows:
-        hide_secret_entry(session, act, row, None if row.is_copy else address)
+        if email.files and row.issue_id == draft.issue.id:  # The other rows are its supplements'.
+            row.exhibit_files = [{"name": file.name, "digest": file.digest} for file in email.files]
+        hide_secret_entry(session, act, row, None if row.is_copy else row.to_text)
     return rows
 
 

@@ -416,9 +416,14 @@ def confirm_delivery(
 
 
 def _record_copies_as_sent(session: Session, act: Actor, arrived: Delivery) -> None:
-    """One request carried every copy and attachment of an email, so if one arrived, all were sent."""
+    """One request carried an email to all its addresses, so if it reached one, it was sent to all.
+
+    The keys of its messages share a prefix. Before 2.0, only the time and the texts identify the email.
+    """
+    prefix = (arrived.message_key or "").rpartition(":")[0]
     query = sa.select(Delivery).where(
         Delivery.state == DeliveryState.prepared,
+        Delivery.message_key.startswith(prefix, autoescape=True),
         Delivery.prepared_at == arrived.prepared_at,
         Delivery.cover_note == arrived.cover_note,
         Delivery.subject == arrived.subject,

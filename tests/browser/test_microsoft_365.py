@@ -124,9 +124,13 @@ def test_letter_is_requested_signed_and_delivered_through_connected_mailbox(
     send_to_recipients(secretary)
     secretary.press("All files")
 
-    for address in TO + CC:
+    for address in CC:
+        (copy,) = microsoft.mail_to(address)
+        assert (copy.to, copy.cc, copy.bcc, copy.subject) == (CC, [], [], SUBJECT)
+        assert list_files(copy) == [("application/pdf", fetch_edition(secretary, "public"))]
+    for address in TO:
         (letter,) = microsoft.mail_to(address)
-        assert (letter.to, letter.cc, letter.bcc, letter.subject) == (TO, CC, [], SUBJECT)
+        assert (letter.to, letter.cc, letter.bcc, letter.subject) == (TO, [], [], SUBJECT)
         assert all(paragraph in read_text(letter) for paragraph in NOTE)
         assert list_files(letter) == [("application/pdf", fetch_edition(secretary, "addressee"))]
     request = microsoft.mail_to(SIGNER)[0]
@@ -140,5 +144,5 @@ def test_letter_is_requested_signed_and_delivered_through_connected_mailbox(
     assert len(links_and_codes) == 2
     kept = "\n".join(f"{mail.subject}\n{read_text(mail)}" for mail in microsoft.sent_items)
     assert [secret for secret in links_and_codes if secret in kept] == []
-    assert [mail.subject for mail in microsoft.sent_items if mail != letter] == []
+    assert [mail.subject for mail in microsoft.sent_items if mail not in (letter, copy)] == []
     assert [problem for user in journey.users for problem in user.problems] == []

@@ -105,9 +105,10 @@ class Office:
         ]
 
     def deliver(self):
-        system = system_actor(datetime.now(UTC))
-        while deliver_due(system.at) + db.run(email_outcomes.record_outcomes, system):
-            pass
+        for seconds in (0, 30):  # Requests to Graph are spaced out.
+            system = system_actor(datetime.now(UTC) + timedelta(seconds=seconds))
+            while deliver_due(system.at) + db.run(email_outcomes.record_outcomes, system):
+                pass
 
     def read_attachments(self, address):
         (content,) = (content for recipient, content in self.relay.messages if recipient == address)
@@ -153,22 +154,24 @@ def test_each_reader_gets_exactly_the_files_of_its_edition(office, monkeypatch, 
         data = {**dict(form.form_values()), "to": TO, "cc": CC, "exhibits": ticks}
         assert office.client.post(f"{office.path}/send?edition={edition}", data=data).status_code == 303
         office.deliver()
-    (view,) = (view for view in office.issued.letter.editions if view.edition == edition)
-    expected = [office.issued.installation.files.get(view.file_digest), *map(FILES.get, titles)]
-    for address in (TO, CC):
+    views = {view.edition: view for view in office.issued.letter.editions}
+    for address, kind, attached in ((CC, "public", ["Survey"]), (TO, edition, titles)):
         if transport == "graph":
             (mail,) = microsoft.mail_to(address)
+            assert (mail.to, mail.cc) == ([address], [])
             received = [(file.name, file.content) for file in mail.attachments]
         else:
             received = office.read_attachments(address)
-        assert [content for _name, content in received] == expected
+        letter = office.issued.installation.files.get(views[kind].file_digest)
+        assert [content for _name, content in received] == [letter, *map(FILES.get, attached)]
     names = [name for name, _content in received[1:]]
     assert [name.endswith("Survey.pdf") for name in names] == [True, False][: len(titles)]
     if transport != "graph":
-        message = email.message_from_bytes(office.relay.messages[-1][1], policy=policy.default)
+        message = email.message_from_bytes(office.relay.messages[0][1], policy=policy.default)
         assert "\r\n".join(["Exhibits attached:", *names]) in message.get_body(["plain"]).get_content()
     deliveries = office.issued.run(service.get_issue_correspondence, today=office.staff.at.date()).deliveries
-    assert [[file.name for file in one.exhibit_files] for one in deliveries] == [names, names]
+    assert [len(one.exhibit_files) for one in deliveries] == [len(titles), 1]
+    assert [file.name for file in deliveries[0].exhibit_files] == names
     assert names[0] in office.client.get(f"/deliveries/{deliveries[0].id}").text
 
 

@@ -11,7 +11,9 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, ValidationError
+from portal.core.ids import new_id
 from portal.correspondence import email_outcomes, letter_email, service
+from portal.correspondence.models import Delivery
 from portal.notifications.content import composition
 from portal.notifications.copies import claim_copies
 from portal.notifications.delivery import deliver_due
@@ -24,6 +26,7 @@ from portal.notifications.mailer import (
     UnknownOutcomeError,
 )
 from portal.notifications.models import Message
+from portal.notifications.outbox import COVER_NOTE, enqueue_message
 from portal.ops.settings import store
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of, small_app
@@ -33,7 +36,8 @@ from tests.support.microsoft import use_microsoft
 from tests.support.scenarios.mail_queue import Backend, GraphBackend, enqueue_mail, use_backend
 from tests.support.scenarios.races import together
 
-TO, SECOND, CC = "legal@recipient.example", "board@recipient.example", "counsel@firm.example"
+TO, SECOND, THIRD = "legal@recipient.example", "board@recipient.example", "clerk@recipient.example"
+ALL, CC = f"{TO}, {SECOND}, {THIRD}", "counsel@firm.example"
 
 
 def now(**delta):
@@ -57,7 +61,7 @@ class Desk:
         secrets, values = self.issued.installation.settings.secrets, microsoft.connected_settings()
         db.run(lambda session, _act: store.write_section(session, store.Section.mail, values, secrets), now())
 
-    def send(self, to=(TO, SECOND), cc=(CC,), subject=None):
+    def send(self, to=(TO, SECOND, THIRD), cc=(), subject=None):
         act = replace(self.issued.scenario.staff, at=now().at)
         email = letter_email.LetterEmail(to, cc, subject)
         self.issued.run(letter_email.send_letter, act, email=email, house=self.issued.installation)
@@ -107,8 +111,8 @@ def test_letter_queued_before_connecting_goes_in_one_request(desk, monkeypatch):
     with use_microsoft(monkeypatch) as microsoft:
         desk.connect(microsoft)
         desk.work()
-    assert [one.recipient for one in microsoft.delivered] == [TO, SECOND, CC]
-    assert (len(microsoft.send_requests), microsoft.delivered[0].mail.cc) == (1, [CC])
+    assert [one.recipient for one in microsoft.delivered] == [TO, SECOND, THIRD]
+    assert (len(microsoft.send_requests), microsoft.delivered[0].mail.to) == (1, [TO, SECOND, THIRD])
     assert desk.states() == ["dispatched"] * 3
     assert len({delivery.tracking for delivery in desk.deliveries()}) == 1
 
@@ -119,8 +123,8 @@ def test_lost_reply_is_left_to_staff_who_record_that_it_arrived(desk, microsoft)
     desk.work()
     desk.client.post("/messages/resend-failed")
     desk.work(hours=2)
-    assert len(microsoft.mail_to(TO)) == len(microsoft.mail_to(CC)) == 1
-    (notice,) = {one.mail.subject for one in microsoft.delivered if one.recipient not in {TO, SECOND, CC}}
+    assert len(microsoft.mail_to(TO)) == len(microsoft.mail_to(THIRD)) == 1
+    (notice,) = {one.mail.subject for one in microsoft.delivered if one.recipient not in {TO, SECOND, THIRD}}
     assert notice.startswith(("Check delivery", "送付状況"))
     correspondence = f"/campaigns/{desk.issued.letter.campaign_id}/correspondence"
     delivery = f"/deliveries/{desk.deliveries()[0].id}"
@@ -134,6 +138,40 @@ def test_lost_reply_is_left_to_staff_who_record_that_it_arrived(desk, microsoft)
     desk.submit(delivery, "/confirm", at=format_form_time())
     assert desk.states() == ["confirmed", "dispatched", "dispatched"]
     assert "may or may not" not in desk.read(desk.status)
+
+
+def test_copy_has_its_own_request_and_outcome(desk):
+    backend = use_backend(GraphBackend(*[UnknownOutcomeError("timed out")] * 2))
+    desk.submit(desk.form, to=TO, cc=CC, note="Enclosed.", copy_note="Enclosed.")
+    for minutes in range(2):
+        desk.work(minutes=minutes)
+    assert list_requests(backend) == [(TO, None), (CC, None)]
+    desk.submit(f"/deliveries/{desk.deliveries()[1].id}", "/confirm", at=format_form_time())
+    assert desk.states() == ["prepared", "confirmed"]
+
+
+@pytest.mark.variation
+def test_email_that_release_1_queued_with_a_cc_header_is_sent_as_recorded(desk):
+    def queue_as_release_1(session, act):
+        issue_id, note = desk.issued.letter.id, "Please do not publish it."
+        context = {"to": [TO], "cc": [CC], "subject": "Fees", "note": note, "is_rehearsal": False}
+        for number, address in enumerate((TO, CC)):
+            key = f"{COVER_NOTE}:{number}"
+            values = {"key": key, "to": address, "context": context | {"issue_ids": [issue_id]}}
+            enqueue_message(session, act, language="en", template=COVER_NOTE, **values)
+            row = Delivery(id=new_id(), issue_id=issue_id, channel="email", state="queued", to_text=address)
+            row.prepared_at, row.message_key, row.is_copy = act.at, key, address == CC
+            row.subject, row.cover_note = "Fees", note
+            session.add(row)
+
+    backend = use_backend(GraphBackend(UnknownOutcomeError("timed out")))
+    db.run(queue_as_release_1, now())
+    desk.work()
+    assert list_requests(backend) == [(TO, CC)]
+    (form,) = lxml.html.fromstring(desk.client.get(desk.form).text).xpath("//main//form")
+    assert (form.fields["cc"], "do not publish" in form.fields["copy_note"]) == (CC, False)
+    desk.submit(f"/deliveries/{desk.deliveries()[0].id}", "/confirm", at=format_form_time())
+    assert desk.states() == ["confirmed", "dispatched"]
 
 
 def test_preview_shows_no_sender_name_with_graph(desk, microsoft):
@@ -161,7 +199,7 @@ def test_only_a_reviewed_request_repeats_an_unknown_outcome(desk):
         desk.send()
     desk.submit(desk.form)
     desk.work()
-    assert list_requests(backend) == [(f"{TO}, {SECOND}", CC)] * 2
+    assert list_requests(backend) == [(ALL, None)] * 2
     assert desk.states() == ["prepared"] * 3 + ["dispatched"] * 3
     assert "may or may not" not in desk.read(desk.status)
 
@@ -197,7 +235,7 @@ def test_copies_that_went_by_smtp_are_left_out(desk):
     desk.work()
     backend = use_backend(GraphBackend())
     desk.work(minutes=1)
-    assert list_requests(backend) == [(SECOND, CC)]
+    assert list_requests(backend) == [(f"{SECOND}, {THIRD}", None)]
     assert desk.states() == ["dispatched"] * 3
 
 
@@ -208,8 +246,8 @@ def test_copies_that_graph_throttled_go_singly_by_smtp(desk):
     desk.work()
     backend = use_backend(Backend())
     desk.work(minutes=1)
-    assert sorted(sent.envelope_recipient for _, sent in backend.sent) == sorted([TO, SECOND, CC])
-    assert list_requests(backend) == [(f"{TO}, {SECOND}", CC)] * 3
+    assert sorted(sent.envelope_recipient for _, sent in backend.sent) == sorted([TO, SECOND, THIRD])
+    assert list_requests(backend) == [(ALL, None)] * 3
 
 
 def test_refusal_fails_every_copy_and_sending_again_reaches_one_address(desk):
@@ -239,7 +277,7 @@ def test_concurrent_workers_send_the_letter_once(desk):
     desk.send()
     assert sum(together(*[partial(deliver_due, now().at)] * 3)) <= 1
     desk.work(seconds=30)
-    assert list_requests(backend) == [(f"{TO}, {SECOND}", CC)]
+    assert list_requests(backend) == [(ALL, None)]
     assert desk.states() == ["dispatched"] * 3
 
 

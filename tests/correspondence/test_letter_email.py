@@ -24,6 +24,7 @@ from portal.correspondence import email_outcomes, letter_email, service
 from portal.correspondence.letter_email import LetterEmail
 from portal.letters import service as letters
 from portal.letters.file_names import build_file_name
+from portal.letters.record.schema import EditionKind
 from portal.notifications import bounces, mailer, outbox
 from portal.notifications.content import composition
 from portal.notifications.delivery import InboxMailer, deliver_due
@@ -138,8 +139,8 @@ def test_draft_has_us_date_and_shortened_subject(office, monkeypatch):
     issue = replace(office.letter, editions=tuple(editions))
     monkeypatch.setattr(letter_email, "get_correspondence_issue", lambda *_args, **_kwargs: issue)
     draft = office.issued.run(letter_email.build_draft, office.staff, house=office.house)
-    assert "dated November 21, 2026." in draft.note
-    assert "x" * 500 in draft.note
+    assert "dated November 21, 2026." in draft.main.note
+    assert "x" * 500 in draft.main.note
     assert len(draft.subject) == 255
     assert draft.subject.endswith(f"({issue.reference})")
 
@@ -153,7 +154,7 @@ def test_cover_note_reuses_salutation_except_in_japanese(office, monkeypatch, la
     issue = replace(office.letter, editions=tuple(editions))
     monkeypatch.setattr(letter_email, "get_correspondence_issue", lambda *_args, **_kwargs: issue)
     draft = office.issued.run(letter_email.build_draft, office.staff, house=office.house)
-    assert draft.note.startswith("Dear Minister\n\n") == (language == "en")
+    assert draft.main.note.startswith("Dear Minister\n\n") == (language == "en")
 
 
 def attachments(message):
@@ -161,7 +162,7 @@ def attachments(message):
 
 
 @pytest.mark.both_databases
-def test_recipient_and_copy_get_the_recipient_edition_once_and_bounce_is_reported(office):
+def test_recipient_and_copy_get_their_own_emails_once_and_bounce_is_reported(office):
     reference, form = office.letter.reference, office.open_form()
     other_tab = {**office.open_form(), "to": "press@recipient.example"}
     assert f"/verify/{reference}" in form["note"]
@@ -179,25 +180,21 @@ def test_recipient_and_copy_get_the_recipient_edition_once_and_bounce_is_reporte
 
     office.work()
     assert office.relay.recipients == [TO, CC]
-    for message, delivery in zip(
-        office.received() + office.received(CC), office.correspondence().deliveries, strict=True
-    ):
+    for edition, delivery in zip(office.letter.editions, office.correspondence().deliveries, strict=True):
+        (message,) = office.received(delivery.to_text)
         assert attachments(message) == {
-            build_file_name(office.letter.editions[0].projection): office.edition(office.letter)
+            build_file_name(edition.projection): office.house.files.get(edition.file_digest)
         }
-        assert (message["To"], message["Cc"], message["Bcc"], message["Auto-Submitted"]) == (
-            TO,
-            CC,
-            None,
-            None,
-        )
+        assert message["To"] == delivery.to_text
+        assert (message["Cc"], message["Bcc"], message["Auto-Submitted"]) == (None, None, None)
         assert (delivery.state, delivery.tracking) == ("dispatched", message["Message-ID"])
     assert {sent.tracking for sent in office.correspondence(office.issued.member(0)).deliveries} == {None}
     branding = mailer.get_mailer().branding()
     assert message["Reply-To"] == branding.contact
     signature = "\n".join(branding.format_signature(message["Content-Language"]))
-    body = message.get_body(("plain",)).get_content()
-    assert body.split() == f"{form['note']} {'-' * 30} {signature}".split()
+    for address, note in ((TO, form["note"]), (CC, form["copy_note"])):
+        body = office.received(address)[0].get_body(("plain",)).get_content()
+        assert body.split() == f"{note} {'-' * 30} {signature}".split()
     assert office.correspondence().is_delivered
 
     bounces.process_bounces(now(), make_report(office.received()[0]["Message-ID"], "clerk@group.example"))
@@ -261,6 +258,8 @@ def test_invalid_addresses_and_oversized_letter_are_rejected(office, monkeypatch
     for to in (["legal"], [" , "], [f"{TO}\r\nBcc: {CC}"], [f"jane {TO}"], too_many):
         with pytest.raises(ValidationError):
             office.send(*to)
+    with pytest.raises(ValidationError):
+        office.send("", cc=[CC])
     rejected = office.client.post(
         office.path, data={**office.open_form(), "to": TO, "cc": "firm", "note": "Mine"}
     )
@@ -302,16 +301,73 @@ def test_supplement_is_attached_and_withdrawal_stops_queued_and_new_emails(offic
 
 
 @pytest.mark.integration
-def test_address_is_suggested_for_a_follow_up_but_not_for_sending_again(office):
-    def get_address(issue):
-        return office.open_form(f"/issues/{issue.id}/send")["to"]
+def test_later_letter_starts_with_the_addresses_that_did_not_fail_unless_it_is_readdressed(office):
+    def get_addresses(issue):
+        form = office.open_form(f"/issues/{issue.id}/send")
+        return form["to"], form["cc"]
 
-    office.send(cc=[CC])
-    assert get_address(office.letter) == ""
-    assert get_address(office.issued.issue_follow_up()) == TO
-    other = {"names": {"en": "Other Labs"}, "address": {"en": ["1 Other Street"]}}
-    db.run(lambda session, _act: session.execute(sa.update(Campaign).values(addressee=other)), now())
-    assert get_address(office.issued.issue_follow_up()) == ""
+    def store(**changes):
+        stored = db.fetch(campaigns.load_campaign, office.letter.campaign_id).addressee
+        update = sa.update(Campaign).values(addressee={**stored, **changes})
+        db.run(lambda session, _act: session.execute(update), now())
+
+    mistyped, corrected = "baord@recipient.example", "board@recipient.example"
+    store(email=mistyped)
+    assert get_addresses(office.letter) == (mistyped, "")
+    office.relay.replies[f"RCPT TO:<{mistyped}>"] = "550 5.1.1 no such user"
+    office.send(TO, mistyped, cc=[CC])
+    office.work()
+    assert get_addresses(office.letter) == (mistyped, "")
+    office.send(corrected)
+    assert get_addresses(office.letter) == ("", "")
+    assert get_addresses(office.issued.issue_follow_up()) == (f"{TO}, {corrected}", CC)
+    store(names={"en": "Other Labs"}, email=TO)
+    readdressed = office.issued.issue_follow_up()
+    assert get_addresses(readdressed) == ("", "")
+    (former_copy,) = office.send(CC, issue_id=readdressed.id)
+    assert (former_copy.is_copy, former_copy.is_public_edition) == (False, False)
+    store(email="desk@other.example")
+    assert get_addresses(office.letter) == ("", "")
+
+
+def describe(deliveries):
+    return [(one.to_text, one.is_copy, one.is_public_edition) for one in deliveries]
+
+
+def test_copy_that_failed_stays_a_copy(office):
+    office.relay.replies[f"RCPT TO:<{CC}>"] = "550 5.7.1 blocked"
+    office.client.post(office.path, data=office.open_form() | {"to": TO, "cc": CC, "copy_note": "For you."})
+    office.work()
+    retry = office.open_form()
+    assert (retry["to"], retry["cc"], retry["copy_note"].strip()) == ("", CC, "For you.")
+    office.client.post(office.path, data=retry)
+    office.work()
+    office.send(CC.upper())
+    assert describe(office.correspondence().deliveries) == [
+        (TO, False, False),
+        *[(CC, True, True)] * 2,
+        (CC.upper(), True, True),
+    ]
+
+
+@pytest.mark.variation
+def test_addresses_in_to_keep_their_different_editions(office):
+    docket, new = "docket@recipient.example", "new@recipient.example"
+    office.send(TO)
+    office.client.post(
+        f"{office.path}?edition=public",
+        data=office.open_form(f"{office.path}?edition=public") | {"to": docket},
+    )
+    assert f"the recipient edition goes only to {TO}." in office.read(office.path)
+    sent = office.send(TO, docket, new, again=True)
+    assert describe(sent) == [(TO, False, False), (docket, False, True), (new, False, True)]
+    assert ["do not publish" in one.cover_note for one in sent] == [True, False, False]
+    office.discard_other_mail()
+    office.work()
+    assert [office.received(one)[-1]["To"] for one in (TO, new)] == [TO, f"{docket}, {new}"]
+    chosen = LetterEmail([docket], edition=EditionKind.addressee)
+    sent = office.issued.run(letter_email.send_letter, email=chosen, house=office.house, again=True)
+    assert describe(sent) == [(docket, False, False)]
 
 
 def test_unsealed_letter_cannot_be_sent(scenario):
@@ -437,6 +493,9 @@ def test_api_sends_once_and_needs_send_scope_to_send_or_record_a_delivery(office
         (item["to_text"], item["state"], item["is_copy"]) for item in call(read, "deliveries").json["items"]
     ]
     assert listed == [(TO, "queued", False), (CC, "queued", True), ("Front desk", "dispatched", False)]
+    assert call(send, "send", {"to": [TO], "again": True, "exhibits": [9]}).status_code == 422
+    (repeated,) = call(send, "send", {"to": [TO], "again": True, "edition": "public"}).json["deliveries"]
+    assert (repeated["to_text"], repeated["is_public_edition"]) == (TO, True)
 
 
 @pytest.mark.variation

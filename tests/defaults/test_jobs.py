@@ -7,21 +7,18 @@ both. A job that only a person can do has no ``by_program``.
 
 import pytest
 
+from tests.defaults.jobs import editions
+
 JOBS = [
-    # Editions
-
+    editions.SendWithCopy,
+    editions.FollowUpPublicFiling,
+    editions.NameAnotherRecipient,
     # The roll
-
     # Imports
-
     # Names
-
     # API defaults
-
     # Exports and salts
-
     # Restoring
-
     # Accounts
 ]
 

@@ -29,6 +29,7 @@ from portal.core.permissions import Permission
 from portal.correspondence import letter_email
 from portal.correspondence import service as correspondence
 from portal.letters.installation import Installation
+from portal.letters.record.schema import EditionKind
 from portal.members import service as members
 
 api = OperationGroup("deliveries", msg("Deliveries"))
@@ -46,12 +47,43 @@ class Preparing(RequestModel):
 
 
 class OutgoingLetter(RequestModel):
-    """The email that takes a letter to its recipient. Cc addresses also get the recipient edition."""
+    """The emails that take a letter to its recipient. Omitted fields are as Send to recipient proposes them.
 
-    to: Annotated[_Addresses, Field(min_length=1, max_length=letter_email.MAX_ADDRESSES)]
-    cc: Annotated[_Addresses, Field(max_length=letter_email.MAX_ADDRESSES, default_factory=list)]
+    Cc gets a separate email with the public edition. An address that started in Cc stays there.
+    """
+
+    to: Annotated[
+        _Addresses | None,
+        Field(
+            max_length=letter_email.MAX_ADDRESSES,
+            description="Default: the addresses that failed, or else the stored and earlier ones.",
+        ),
+    ] = None
+    cc: Annotated[
+        _Addresses | None,
+        Field(max_length=letter_email.MAX_ADDRESSES, description="Has a default only if `to` is omitted."),
+    ] = None
     subject: Annotated[str | None, Field(description="Default: the letter's subject and reference.")] = None
     note: Annotated[str | None, Field(description="Plain text. Default: the portal's cover note.")] = None
+    copy_note: Annotated[
+        str | None,
+        Field(
+            description="Replaces `note` for Cc. If `edition` is omitted and the case has used both "
+            "editions in To, it also does so for the To addresses that get the public one."
+        ),
+    ] = None
+    edition: Annotated[
+        EditionKind | None,
+        Field(
+            description="The edition for To. By default, each address keeps its edition, and a new one gets "
+            "`public` if any To address of the case did, or else `addressee`."
+        ),
+    ] = None
+    exhibits: Annotated[
+        list[Annotated[int, Field(ge=1, le=100_000), ACCEPT_WHOLE_FLOAT]] | None,
+        Field(description="The numbers of the exhibits to attach. Each email gets those of its edition."),
+    ] = None
+    again: Annotated[bool, Field(description="Also send to addresses that already have the letter.")] = False
 
 
 class ManualDelivery(Preparing):
@@ -128,6 +160,7 @@ class Delivery(ResponseModel):
     confirmed_at: datetime | None
     failed_at: datetime | None
     is_copy: Annotated[bool, Field(description="True for a Cc address.")] = False
+    is_public_edition: Annotated[bool, Field(description="True if the portal emailed that edition.")] = False
     subject: str | None = None
     cover_note: str | None = None
     void_reason: Annotated[str | None, Field(description="Set if staff voided it. Lists then omit it.")] = (
@@ -223,15 +256,17 @@ def list_letter_deliveries(
 def send_to_recipient(
     session: Session, act: Actor, issue_id: Id, body: OutgoingLetter, house: Installation
 ) -> SentEmail:
-    """Email the recipient edition and its supplements.
+    """Email the letter and its supplements.
 
     Each address gets a `queued` delivery. It becomes `dispatched` when the mail server accepts the email,
     `failed` if the email is refused or bounces, or `test_inbox` on a local installation with no mail server.
     Returns 409 if the letter is not in force, is too large for email, or has already been emailed to one of
-    the addresses.
+    the addresses and `again` is false.
     """
-    email = letter_email.LetterEmail(**body.model_dump())
-    sent = letter_email.send_letter(session, act, issue_id=issue_id, email=email, house=house)
+    email = letter_email.LetterEmail(**body.model_dump(exclude={"again"}))
+    sent = letter_email.send_letter(
+        session, act, issue_id=issue_id, email=email, house=house, again=body.again
+    )
     return SentEmail(deliveries=[*map(Delivery.of, sent)])
 
 

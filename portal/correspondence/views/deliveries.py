@@ -30,7 +30,6 @@ from portal.correspondence.views.base import (
 from portal.identity import service as identity
 from portal.letters.dto import IssueView
 from portal.letters.record.schema import EditionKind
-from portal.letters.register.queries import get_issue_by_reference
 from portal.notifications import mailer
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
@@ -72,19 +71,27 @@ def get_letter_deliveries(issue_id: str) -> service.IssueCorrespondence:
 def send(issue_id: str) -> ResponseReturnValue:
     """Show the email as it will arrive, and send it. A POST with ``keep`` only keeps the entries."""
     act, installation = current_actor(), current_installation().current()
-    edition = _choose_edition(issue_id)
+    edition = request.args.get("edition", type=_parse_edition)
     draft = db.read(letter_email.build_draft, act, issue_id=issue_id, house=installation, edition=edition)
     key = f"{issue_id}:{len(draft.earlier)}"  # Once the letter is sent, the next email starts afresh.
     if "default_note" in request.form and request.form.get("seen") == draft.version:
         store_form(key)
     if request.method == "POST" and "keep" in request.args:
         return "", 204
-    defaults = _get_email_defaults(draft) | _restore_email(key, draft) | {"default_note": draft.note}
-    form = forms.LetterEmailForm(data=defaults)
-    form.exhibits.choices = [(number, _label_file(file)) for number, file in draft.attachable.items()]
-    to, cc = [form.to.data or ""], [form.cc.data or ""]
+    defaults = letter_email.propose_email(draft)
+    defaults |= {name: ", ".join(defaults[name]) for name in ("to", "cc")}
+    form = forms.LetterEmailForm(
+        data=defaults | _restore_email(key, draft) | {"default_note": draft.main.note}
+    )
+    form.exhibits.choices = [(number, _label_file(file)) for number, file in draft.main.attachable.items()]
     email = letter_email.LetterEmail(
-        to, cc, form.subject.data, form.note.data, edition, form.exhibits.data or ()
+        to=[form.to.data or ""],
+        cc=[form.cc.data or ""],
+        subject=form.subject.data,
+        note=form.note.data,
+        edition=edition,
+        exhibits=form.exhibits.data or (),
+        copy_note=form.copy_note.data,
     )
     result = submit_form(
         form,
@@ -129,43 +136,13 @@ def _restore_email(key: str, draft: letter_email.EmailDraft) -> dict[str, Any]:
     if request.method == "POST" or not (entries := load_form(key)):
         return {}
     typed = entries.get("note", "")
-    note = carry_note_edits(typed, entries.get("default_note", ""), draft.note)
-    notes = {"note": draft.note, "earlier_note": typed} if note is None else {"note": note}
+    note = carry_note_edits(typed, entries.get("default_note", ""), draft.main.note)
+    notes = {"note": draft.main.note, "earlier_note": typed} if note is None else {"note": note}
     return {**entries.to_dict(), **notes, "exhibits": entries.getlist("exhibits", int)}
 
 
-def _choose_edition(issue_id: str) -> EditionKind:
-    """Return the edition in the URL. By default, a letter once emailed in the public edition stays in it.
-
-    So do its supplements, because their recipient may publish what it gets.
-    """
-    if "edition" in request.args:
-        is_public = request.args["edition"] != EditionKind.addressee
-    else:
-        entries = [get_letter_deliveries(issue_id)]
-        if reference := entries[0].issue.supplements:
-            entries.append(get_letter_deliveries(db.fetch(get_issue_by_reference, reference).id))
-        is_public = any(delivery.is_public_edition for entry in entries for delivery in entry.deliveries)
-    return EditionKind.public if is_public else EditionKind.addressee
-
-
-def _get_email_defaults(draft: letter_email.EmailDraft) -> dict[str, Any]:
-    """After a failure, start from that email, so that only the address needs correcting."""
-    latest = [delivery for delivery in draft.earlier if delivery.prepared_at == draft.earlier[-1].prepared_at]
-    unknown = draft.unknown_outcomes
-    if failed := next(
-        (one for one in latest if one.subject and one.failed_at), unknown[0] if unknown else None
-    ):
-        # The recipient edition's note may name companies that the public edition omits.
-        is_same_edition = failed.is_public_edition == (draft.edition is EditionKind.public)
-        note = failed.cover_note if is_same_edition else draft.note
-        to = [one.to_text for one in unknown if not one.is_copy and not failed.failed_at] or [failed.to_text]
-        cc = [one.to_text for one in unknown if one.to_text not in to and not failed.failed_at]
-        digests = {file.digest for file in failed.exhibit_files}
-        exhibits = [number for number, file in draft.attachable.items() if file.exhibit.sha256 in digests]
-        addresses = {"to": ", ".join(to), "cc": ", ".join(cc)}
-        return {**addresses, "subject": failed.subject, "note": note, "exhibits": exhibits}
-    return {"to": draft.to, "subject": draft.subject, "note": draft.note}
+def _parse_edition(name: str) -> EditionKind:
+    return EditionKind.addressee if name == EditionKind.addressee else EditionKind.public
 
 
 @route(bp, "/issues/<issue_id>/deliveries/new", Permission.delivery_record, methods=("GET", "POST"))

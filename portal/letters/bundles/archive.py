@@ -23,9 +23,7 @@ _EARLIEST: Final = 1980
 _UNSAFE_CHARACTERS = re.compile(r"[^A-Za-z0-9._-]+|\.{2,}")
 
 FOLDERS: Final[Mapping[str, LazyMessage]] = {
-    "public": msg(
-        "Public edition, naming only members that agreed to be named publicly. You may share it freely."
-    ),
+    "public": msg("Public edition, naming only members that agreed to be named publicly."),
     "addressee": msg("Recipient edition. Share it only with the recipient."),
     "exhibits": msg("Original files of the association’s exhibits, and of any that your company supplied."),
     "own": msg(
@@ -37,10 +35,7 @@ FOLDERS: Final[Mapping[str, LazyMessage]] = {
         "Approval records and exhibits, solely for the association’s own files or for use in court. Do "
         "not share them, as they identify members that asked not to be named."
     ),
-    "supplements": msg(
-        "Supplements that added signatories. Each has folders like those above. Share only its "
-        "public/ folder freely."
-    ),
+    "supplements": msg("Supplements that added signatories. Each has folders like those above."),
 }
 FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
     (r".*/letter\.[a-z]+\.pdf", msg("Sealed letter with embedded data")),

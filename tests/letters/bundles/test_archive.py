@@ -204,6 +204,7 @@ def test_member_bundle_has_the_public_edition_and_only_its_own_receipt(reserved,
     ]
     assert verify_receipt(receipt.get("receipt", receipt))
     assert b"any that your company supplied" in files["README.txt"]
+    assert b"freely" not in files["README.txt"]
     everything = b"".join(files.values())
     assert scenario.member_ids[0].encode() in everything
     assert scenario.member_ids[1].encode() not in everything, "of another company"

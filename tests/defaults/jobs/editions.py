@@ -1,0 +1,111 @@
+"""The right edition goes to the right people."""
+
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import lxml.html
+import sqlalchemy as sa
+
+from portal import db
+from portal.api.auth import tokens
+from portal.api.rest.scopes import Scope
+from portal.campaigns import service as campaigns
+from portal.campaigns.models import Campaign
+from portal.correspondence import service as correspondence
+from portal.correspondence.letter_email import LetterEmail, send_letter
+from portal.letters.record.schema import EditionKind
+from tests.application.small_app import client_of, small_app
+from tests.correspondence.issued_letter import issue_or_restore
+from tests.letters.world import copy_app_keys
+
+TO, CC = "legal@recipient.example", "chair@competitor.example"
+
+
+class _IssuedLetterJob:
+    """Starts from an issued letter that names one company only to its recipient."""
+
+    def __init__(self, request):
+        folder = request.getfixturevalue("tmp_path")
+        copy_app_keys(folder)
+        running = small_app(folder, request.getfixturevalue("sqlite_database"))
+        self.app = running.__enter__()
+        request.addfinalizer(lambda: running.__exit__(None, None, None))
+        house = self.app.extensions["rensho-house"]
+        self.issued = issue_or_restore(request.getfixturevalue("make_scenario"), house, 4)
+        self.staff, self.letter = self.issued.scenario.staff, self.issued.letter
+
+    def submit(self, path, field, **entries):
+        client = client_of(self.app, self.staff)
+        (form,) = lxml.html.fromstring(client.get(path).text).xpath(f"//form[.//*[@name='{field}']]")
+        assert client.post(path, data=dict(form.form_values()) | entries).status_code == 303
+
+    def send_by_page(self, **entries):
+        self.submit(f"/issues/{self.letter.id}/send", "to", **entries)
+
+    def send_by_api(self, **body):
+        now = datetime.now(UTC)
+        act = replace(self.staff, at=now, proof=replace(self.staff.proof, at=now))
+        token = db.run(
+            tokens.create_token, act, name="CRM", valid_for=timedelta(days=1), scopes=[Scope.deliveries_send]
+        )
+        headers = {"Authorization": f"Bearer {token.secret}"}
+        response = self.app.test_client().post(
+            f"/api/v1/issues/{self.letter.id}/send", json=body, headers=headers
+        )
+        assert response.status_code == 200
+
+    def list_sent(self):
+        """Return the address, field and edition of each of the letter's deliveries."""
+        entry = self.issued.run(
+            correspondence.get_issue_correspondence, issue_id=self.letter.id, today=self.staff.at.date()
+        )
+        return [
+            (one.to_text, "Cc" if one.is_copy else "To", "public" if one.is_public_edition else "addressee")
+            for one in entry.deliveries
+        ]
+
+
+class SendWithCopy(_IssuedLetterJob):
+    def by_page(self):
+        self.send_by_page(to=TO, cc=CC)
+
+    def by_program(self):
+        self.send_by_api(to=[TO], cc=[CC])
+
+    def check(self):
+        assert self.list_sent() == [(TO, "To", "addressee"), (CC, "Cc", "public")]
+
+
+class FollowUpPublicFiling(_IssuedLetterJob):
+    def __init__(self, request):
+        super().__init__(request)
+        email = LetterEmail([TO], [CC], edition=EditionKind.public)
+        self.issued.run(send_letter, email=email, house=self.issued.installation)
+        self.letter = self.issued.issue_follow_up()
+
+    def by_page(self):
+        self.send_by_page()
+
+    def by_program(self):
+        self.send_by_api()
+
+    def check(self):
+        assert self.list_sent() == [(TO, "To", "public"), (CC, "Cc", "public")]
+
+
+class NameAnotherRecipient(_IssuedLetterJob):
+    def by_page(self):
+        addressee = {"names": {"en": "Harbour Board Ltd"}, "email": TO}
+        db.run(
+            lambda session, _act: session.execute(sa.update(Campaign).values(addressee=addressee)), self.staff
+        )
+        path = f"/campaigns/{self.letter.campaign_id}/edit"
+        self.submit(path, "email", addressee_en="Harbour Board Limited", addressee_ja="港湾委員会")
+        assert self.get_stored_address() == TO
+        self.submit(path, "email", addressee_en="The Daily Courier")
+
+    def get_stored_address(self):
+        return db.fetch(campaigns.load_campaign, self.letter.campaign_id).addressee["email"]
+
+    def check(self):
+        assert self.get_stored_address() is None
