@@ -35,7 +35,7 @@ def test_markdown_and_word_sources_create_the_same_draft_text(api):
         [("image", ["Map"])],
     ]
     first, second = (api.get(f"/api/v1/drafts/{draft['id']}/text").json["texts"] for draft in drafts)
-    assert first == second
+    assert first["en"] == second["en"].replace(" {.re}", "")  # An exported file has no subject style.
     assert create(api, markdown=ENGLISH, language="en-GB").json["languages"] == ["en-GB"]
 
 

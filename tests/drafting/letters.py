@@ -1,5 +1,6 @@
 """Letters on other subjects than AI, as Markdown, and helpers to import them."""
 
+from dataclasses import replace
 from datetime import UTC, datetime
 
 from portal.drafting.docx.writer import DocxMetadata, write_docx
@@ -137,7 +138,7 @@ JAPANESE = """\
 
 
 def import_document(markdown):
-    return import_text(markdown, markdown=True).to_document("")
+    return replace(import_text(markdown, markdown=True).to_document(""), subject_style={})
 
 
 def to_source(imported):

@@ -5,6 +5,7 @@ from typing import Annotated
 
 from pydantic import Field
 
+from portal import db
 from portal.api.rest.schemas import (
     RequestModel,
     ResponseModel,
@@ -20,6 +21,7 @@ from portal.drafting.imports.parts import Part
 from portal.drafting.imports.service import (
     describe_default_subject,
     list_import_notices,
+    load_letterhead,
     require_parts,
     set_subject,
 )
@@ -73,7 +75,7 @@ class Notice(ResponseModel):
 class Assignment(ResponseModel):
     """A block of an imported text, and the part of the letter that it became.
 
-    A date, letterhead, delivery line, signature or list of signatories is removed, as Rensho prints its own.
+    The date, the association's letterhead, a signature and signatories are removed: Rensho prints its own.
     `is_doubtful` marks a guess that a person should check.
     """
 
@@ -90,24 +92,20 @@ def serialize_notices(letter: drafting.LetterView, language: str) -> list[Notice
     ]
 
 
-def import_source(
-    markdown: str | None, file: Upload | None, language: str | None, parts: list[Part] | None
-) -> reader.ImportedLetter:
-    """Import *file*, or else *markdown*, with any corrected *parts*. Raises `ValidationError`."""
-    imported = (
-        reader.import_text(markdown or "", language, markdown=True, parts=parts)
-        if file is None
-        else reader.import_file(file.read(), file.safe_name, language, parts=parts)
-    )
-    return require_parts(imported, parts)
-
-
 def import_letter(act: Actor, body: LetterSource) -> reader.ImportedLetter | None:
     """Import the request's letter. Return None unless it has exactly one of ``markdown`` and ``file``."""
     if (body.markdown is None) == (body.file is None):
         return None
     require_permission(act, Permission.text_edit)
-    imported = import_source(body.markdown, body.file, body.language, body.parts)
+    own, parts = db.read(load_letterhead, act), body.parts
+    imported = require_parts(
+        reader.import_text(body.markdown or "", body.language, markdown=True, parts=parts, letterhead=own)
+        if body.file is None
+        else reader.import_file(
+            body.file.read(), body.file.safe_name, body.language, parts=parts, letterhead=own
+        ),
+        parts,
+    )
     if subject := " ".join(body.subject.split()):
         # A program expects the subject that it gives to be printed.
         texts = {code: replace(text, subject_style=None) for code, text in imported.texts.items()}

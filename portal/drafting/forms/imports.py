@@ -25,12 +25,11 @@ from portal.drafting.imports.block_edits import BlockEdit, EditedParts, make_mis
 from portal.drafting.imports.letterhead import Letterhead
 from portal.drafting.imports.parts import PART_LABELS, REPLACED_PARTS, Assignment, Part
 from portal.drafting.imports.reader import ImportedLetter, import_file
-from portal.drafting.imports.service import drop_removal_notice, require_parts
+from portal.drafting.imports.service import drop_removal_notice, load_letterhead, require_parts
 from portal.drafting.text.document import SubjectStyle
 from portal.drafting.text.validation import list_exceeded_limits
 from portal.lib.pdf.uploads.service import MAX_PDF_BYTES
 from portal.lib.storage.store import FileStore
-from portal.members.service import find_association
 from portal.web.context import current_actor
 from portal.web.forms import FORM_ID_FIELD, SEAT_FIELD, Form
 from portal.web.installation import current_temp_files
@@ -149,13 +148,8 @@ class ImportForm(Form):
             raise make_file_error(msg("Choose a file."))
         return import_file(*upload, parts=parts, letterhead=self._load_letterhead())
 
-    def _load_letterhead(self) -> Letterhead | None:
-        """Return the association's letterhead, or None if its details have not been entered."""
-        association = db.read(find_association, current_actor())
-        if association is None:
-            return None
-        address = [line for lines in association.address.values() for line in lines]
-        return Letterhead(list(association.names.values()), [*address, association.contact])
+    def _load_letterhead(self) -> Letterhead:
+        return db.read(load_letterhead, current_actor())
 
     def confirm_import(self, upload: tuple[bytes, str] | None) -> ImportedLetter | None:
         """Return the letter as labelled, or None if the user must see a page first.

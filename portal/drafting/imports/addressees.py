@@ -21,7 +21,7 @@ from portal.drafting.imports.conventions import (
     count_lowercase_words,
     is_sentence,
 )
-from portal.drafting.imports.letterhead import Letterhead, names_association
+from portal.drafting.imports.letterhead import NO_LETTERHEAD, Letterhead, names_association
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.reader import ImportedLetter, import_text
 
@@ -122,7 +122,7 @@ def _split_addresses(imported: ImportedLetter) -> Sequence[Sequence[str]]:
     return max(candidates, key=len, default=[])
 
 
-def suggest_addressee(imported: ImportedLetter, own: Letterhead | None = None) -> dict[str, Any]:
+def suggest_addressee(imported: ImportedLetter, own: Letterhead = NO_LETTERHEAD) -> dict[str, Any]:
     """Return the addressee for a user to confirm. Unlike `detect_addressee`, this reads a finished PDF.
 
     A PDF prints its own addresses, so those that would be refused are cut down to the name, or to nothing.
@@ -132,7 +132,7 @@ def suggest_addressee(imported: ImportedLetter, own: Letterhead | None = None) -
         return detect_addressee(imported)
     empty = build_addressee("", (), (), ())
     try:
-        head = _read_head(imported.pdf.first_page, own or Letterhead(()))
+        head = _read_head(imported.pdf.first_page, own)
     except ValidationError:  # A scan has no text.
         return empty
     detected = detect_addressee(replace(head, copies=()))

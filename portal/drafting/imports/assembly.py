@@ -20,7 +20,7 @@ from portal.drafting.imports.doubts import find_doubts
 from portal.drafting.imports.ending import guess_ending, is_appendix_title, keep_copies
 from portal.drafting.imports.head_order import keep_head_order
 from portal.drafting.imports.languages import detect_language
-from portal.drafting.imports.letterhead import Letterhead, keep_head_lines
+from portal.drafting.imports.letterhead import NO_LETTERHEAD, Letterhead, keep_head_lines
 from portal.drafting.imports.parts import (
     AFTER_SIGNATURE,
     MAX_HEAD,
@@ -68,7 +68,7 @@ class LetterParts:
 
 
 def find_letter_parts(
-    body: Sequence[Entry], parts: Sequence[Part] | None = None, letterhead: Letterhead | None = None
+    body: Sequence[Entry], parts: Sequence[Part] | None = None, letterhead: Letterhead = NO_LETTERHEAD
 ) -> LetterParts:
     """Assign each block of *body* to a part, and put the parts in a letter's order.
 
@@ -97,10 +97,10 @@ def find_letter_parts(
         for _, run in groupby(group, lambda passage: passage.block)
     ]
     doubts = {sources[n][0] for n in find_doubts([block for _, block in sources])}
-    if letterhead:  # What is left of it is known to be the association's.
-        doubts = {n for n in doubts if assigned[n][0] is not Part.letterhead}
+    # What is left of a letterhead is known to be the association's.
+    doubts = {n for n in doubts if assigned[n][0] is not Part.letterhead}
     subject, style = _read_subject(select(Part.subject))
-    printed = keep_head_order(assigned, [part for part, _ in guesses], lifts_heading=not letterhead)
+    printed = keep_head_order(assigned, [part for part, _ in guesses])
     is_in_text = bool(subject) and all(part is not Part.subject for part, _ in printed)
     assignments = tuple(
         Assignment(
@@ -114,8 +114,8 @@ def find_letter_parts(
         for n, (part, group) in enumerate(assigned)
     )
     return LetterParts(
-        subject=subject if letterhead else _join_subject(select(Part.subject)),
-        subject_style=SubjectStyle.unprinted if is_in_text else style if letterhead else None,
+        subject=subject,
+        subject_style=SubjectStyle.unprinted if is_in_text else style,
         entries=list(_arrange_entries(printed)),
         preamble=[assignment.text for assignment in assignments if assignment.part in _REMOVED_PARTS],
         assignments=assignments,
@@ -142,13 +142,11 @@ def _group_passages(
     return guesses
 
 
-def _guess_parts(
-    passages: Sequence[Passage], letterhead: Letterhead | None
-) -> tuple[list[Part], list[Passage]]:
+def _guess_parts(passages: Sequence[Passage], letterhead: Letterhead) -> tuple[list[Part], list[Passage]]:
     """Return the most likely part of each passage, and the doubtful lines of a subject or an ending."""
-    head = guess_head(passages[:MAX_HEAD], keeps_words=bool(letterhead))
+    head = guess_head(passages[:MAX_HEAD])
     ending = guess_ending(below := passages[len(head) :])
-    parts = head + keep_ending_text(below, ending, keeps_words=bool(letterhead))
+    parts = head + keep_ending_text(below, ending)
     kept = [p for p, old, new in zip(below, ending, parts[len(head) :], strict=True) if old is not new]
     for start, end in ((0, len(head)), (len(head), len(parts))):
         senders = [n for n in range(start, end) if parts[n] in {Part.letterhead, Part.signature}]
@@ -156,9 +154,8 @@ def _guess_parts(
             parts = [Part.signatories if n in senders else part for n, part in enumerate(parts)]
     title = find_doubtful_title(passages, parts)
     parts = [Part.subject if n in title else part for n, part in enumerate(parts)]
-    if letterhead:
-        parts[: len(head)] = keep_head_lines(passages, parts[: len(head)], letterhead)
-        parts = keep_copies(passages, parts)
+    parts[: len(head)] = keep_head_lines(passages, parts[: len(head)], letterhead)
+    parts = keep_copies(passages, parts)
     return parts, kept + [passages[n] for n in title if parts[n] is Part.subject]
 
 

@@ -15,15 +15,14 @@ _TEXT_PARTS: Final = frozenset({Part.salutation, Part.body})
 
 
 def keep_head_order(
-    assigned: Sequence[tuple[Part, list[Passage]]], guessed: Sequence[Part], *, lifts_heading: bool
+    assigned: Sequence[tuple[Part, list[Passage]]], guessed: Sequence[Part]
 ) -> list[tuple[Part, list[Passage]]]:
     """Return each block with the part as which it is printed where the source has it.
 
     The layout prints references and legends, then the address, the subject and the salutation. A line out of
     that order becomes a paragraph below the address. A title above it becomes a legend, which is bold and on
     the left, or a reference if one follows it. A Japanese head follows its own conventions, and a reference
-    or legend that a person chose goes to its usual place. With *lifts_heading*, so does a subject that opens
-    the text as a heading, which is how programs give one.
+    or legend that a person chose goes to its usual place.
     """
     text = " ".join(p.text for _, group in assigned[:MAX_HEAD] for p in group)
     if detect_language(text) == "ja":
@@ -38,13 +37,7 @@ def keep_head_order(
         if part in {Part.legend, Part.reference} and is_guess and number > top:
             parts[number] = Part.body
     is_letter = address is not None or Part.salutation in parts
-    is_lifted = lifts_heading and subjects[:1] == [0] and assigned[0][1][0].kind is None
-    if (
-        is_letter
-        and subjects
-        and not is_lifted
-        and (subjects[0] < top or _TEXT_PARTS.intersection(parts[: subjects[-1]]))
-    ):
+    if is_letter and subjects and (subjects[0] < top or _TEXT_PARTS.intersection(parts[: subjects[-1]])):
         for number in subjects:
             above_address = Part.reference if Part.reference in parts[number:top] else Part.legend
             parts[number] = above_address if number < top else Part.body

@@ -62,6 +62,9 @@ class Letterhead:
     details: Sequence[str] = ()
 
 
+NO_LETTERHEAD: Final = Letterhead(())
+
+
 def keep_head_lines(passages: Sequence[Passage], guessed: Sequence[Part], own: Letterhead) -> list[Part]:
     """Return the parts of a head, with each line that only a guess would remove kept as a reference."""
     parts = list(guessed)

@@ -77,7 +77,7 @@ def read_markdown(source: str) -> Body:
     return body
 
 
-def read_plain_text(text: str, *, keeps_words: bool = False) -> Body:
+def read_plain_text(text: str) -> Body:
     """Like `read_markdown`, but keep symbols, and the line breaks that are not the result of wrapping."""
     lines = [line.rstrip() for line in text.split("\n")]
     longest = max((len(line) for line in lines if not line.startswith("|")), default=0)
@@ -87,7 +87,7 @@ def read_plain_text(text: str, *, keeps_words: bool = False) -> Body:
     repairs.losses += [(Loss.side_by_side, line) for line in _find_address_columns(text.split("\n"))]
     lines = [
         _LITERAL_SYMBOL.sub(lambda match: match["markup"] or "\\" + match[0], normalize_marker(line))
-        for line in reflow(text, repairs, longest if has_blocks else 0, keeps_words=keeps_words)
+        for line in reflow(text, repairs, longest if has_blocks else 0)
     ]
     result = []
     for line, following in pairwise([*lines, ""]):

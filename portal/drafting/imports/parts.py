@@ -158,21 +158,21 @@ def match_part(passage: Passage, patterns: Sequence[tuple[re.Pattern[str], Part]
 # --- The head ---
 
 
-def guess_head(passages: Sequence[Passage], *, keeps_words: bool = False) -> list[Part]:
+def guess_head(passages: Sequence[Passage]) -> list[Part]:
     """Return the parts of the passages above the body.
 
-    If the head *keeps_words*, an unrecognized date would be printed beside Rensho's. The date may then lack
-    its year, or follow the salutation.
+    An unrecognized date would be printed beside Rensho's, so the date may lack its year, or follow the
+    salutation.
     """
     salutation = _find_salutation(passages)
     end = salutation.start if salutation else _find_body(passages)
     head = passages[:end]
-    known_parts = _match_head_words(head) if keeps_words else _match_head(head)
+    known_parts = _match_head_words(head)
     after = passages[salutation.stop : salutation.stop + 1] if salutation else []
     dates = [
         n for n, p in enumerate([*head, *after]) if n not in known_parts and _BARE_DATE.fullmatch(p.line)
     ]
-    date = dates[0] if dates and keeps_words and Part.date not in known_parts.values() else None
+    date = dates[0] if dates and Part.date not in known_parts.values() else None
     known_parts |= {date: Part.date} if date is not None and date < end else {}
     has_late_subject = Part.subject not in known_parts.values() and any(
         conventions.SUBJECT_LABEL.match(p.line)
@@ -205,12 +205,11 @@ def guess_head(passages: Sequence[Passage], *, keeps_words: bool = False) -> lis
     recipient = address or _find_recipient(head[:end], known_parts, bool(salutation), language)
     if salutation:
         known_parts |= _continue_subject(head, recipient)
-    elif keeps_words and any(conventions.RECIPIENT_LABEL.match(p.line) for p in head):
+    elif any(conventions.RECIPIENT_LABEL.match(p.line) for p in head):
         subjects = (n for n in recipient if conventions.SUBJECT_LABEL.match(head[n].line))
         recipient = range(recipient.start, next(subjects, recipient.stop))
     parts = list(_guess_addresses(head[:end], known_parts, bool(salutation), recipient))
-    if keeps_words:
-        _join_emails(head, parts)
+    _join_emails(head, parts)
     greeting = Part.body if Part.body in parts else Part.salutation
     if salutation and {Part.subject, Part.body}.isdisjoint(parts):
         has_late_subject |= _starts_with_plain_subject(passages[salutation.stop :])

@@ -18,7 +18,7 @@ from portal.drafting.imports.assembly import LetterParts, find_letter_parts
 from portal.drafting.imports.comparison import record_differences
 from portal.drafting.imports.docx import WordBody, read_docx
 from portal.drafting.imports.languages import detect_language
-from portal.drafting.imports.letterhead import Letterhead
+from portal.drafting.imports.letterhead import NO_LETTERHEAD, Letterhead
 from portal.drafting.imports.losses import Body, ImportNotice, Loss, summarize_losses
 from portal.drafting.imports.markdown import read_markdown, read_plain_text
 from portal.drafting.imports.notes import report_changed_notes
@@ -107,7 +107,7 @@ def import_file(
     language: str | None = None,
     *,
     parts: Sequence[Part] | None = None,
-    letterhead: Letterhead | None = None,
+    letterhead: Letterhead = NO_LETTERHEAD,
 ) -> ImportedLetter:
     """Import a .docx, .md, .txt or .pdf file. The language is detected unless it is given.
 
@@ -156,22 +156,19 @@ def import_text(
     *,
     markdown: bool = False,
     parts: Sequence[Part] | None = None,
-    letterhead: Letterhead | None = None,
+    letterhead: Letterhead = NO_LETTERHEAD,
 ) -> ImportedLetter:
     """Import Markdown or plain text. Raises `ValidationError` if empty or too long."""
-    body = read_text(text, markdown=markdown, keeps_words=bool(letterhead))
+    body = read_text(text, markdown=markdown)
     return build_letter(body, language, parts=parts, letterhead=letterhead)
 
 
-def read_text(text: str, *, markdown: bool = False, keeps_words: bool = False) -> Body:
-    """Return the headings and blocks of a text. For *keeps_words*, see `reflow.reflow`.
-
-    Raises `ValidationError` if the text is too long.
-    """
+def read_text(text: str, *, markdown: bool = False) -> Body:
+    """Return the headings and blocks of a text. Raises `ValidationError` if it is too long."""
     if len(text) > MAX_SOURCE:
         raise make_file_error(msg("The letter must be %(most)s characters or fewer.", most=MAX_TOTAL))
     lines = ("\n" if markdown else "\n\f").join("\n".join(page.splitlines()) for page in text.split("\f"))
-    body = read_markdown(lines) if markdown else read_plain_text(lines, keeps_words=keeps_words)
+    body = read_markdown(lines) if markdown else read_plain_text(lines)
     return replace(body, source=scan_text(lines, markdown=markdown))
 
 
@@ -204,12 +201,12 @@ def build_letter(
     language: str | None = None,
     *,
     parts: Sequence[Part] | None = None,
-    letterhead: Letterhead | None = None,
+    letterhead: Letterhead = NO_LETTERHEAD,
 ) -> ImportedLetter:
     """Recognize the letter's language and parts. *parts* overrides the assignments by position.
 
-    With the association's *letterhead*, the head keeps its words: only that and the date are left out, and
-    the subject is printed as in the source. Programs omit it, so that their letters keep their digests.
+    The head keeps its words: only the association's *letterhead* and the date are left out, and the subject
+    is printed as in the source.
 
     Raises `ValidationError` if the letter is empty or too long, or if *parts* has the wrong length.
     """
@@ -217,7 +214,7 @@ def build_letter(
         letter_parts = LetterParts("", [], [])
         texts = dict(_split_export(body))
     else:
-        body = join_recipient_lines(body) if letterhead else body
+        body = join_recipient_lines(body)
         letter_parts = find_letter_parts(body.entries, parts, letterhead)
         for line in letter_parts.preamble:
             body.record_loss(Loss.preamble, line)
@@ -245,7 +242,7 @@ def build_letter(
         copies=letter_parts.copies,
         signatories=letter_parts.signatories,
         stationery=stationery,
-        needs_review=bool(letterhead and stationery)
+        needs_review=bool(stationery)
         or any(
             assignment.part not in _PLAIN_PARTS or assignment.is_doubtful
             for assignment in letter_parts.assignments

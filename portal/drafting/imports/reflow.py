@@ -54,12 +54,12 @@ def find_broken_lines(lines: Sequence[str]) -> list[str]:
     return [line for line, following in pairwise(lines) if _is_broken(line, following)]
 
 
-def reflow(text: str, body: Body, default_margin: int = 0, *, keeps_words: bool = False) -> list[str]:
+def reflow(text: str, body: Body, default_margin: int = 0) -> list[str]:
     """Return the lines of *text*, rejoined and without page numbers and headers. Report changes to *body*.
 
     The margin is the usual width of the lines that end in mid-sentence, or *default_margin* if none does.
-    Footnotes are placed after the paragraph that they interrupt. If the head *keeps_words*, a short line that
-    may be a greeting is not joined to the one above.
+    Footnotes are placed after the paragraph that they interrupt. A short line that may be a greeting is
+    not joined to the one above.
     """
     text = _SYMBOL_BULLET.sub(r"\1• ", text)
     lines = [line.rstrip() for line in text.split("\n")]
@@ -87,7 +87,7 @@ def reflow(text: str, body: Body, default_margin: int = 0, *, keeps_words: bool 
             is_after_gap = not line
             continue
         is_adjacent = not is_after_gap or (len(widths) > 1 and _is_broken(above, line))
-        may_greet = keeps_words and line[0].isupper() and line[-1] == "," and len(line) < 0.7 * margin
+        may_greet = line[0].isupper() and line[-1] == "," and len(line) < 0.7 * margin
         if _LONE_MARKER.fullmatch(above) and _can_join(above, line):
             result[-1] += " " + line
         elif above and is_adjacent and not may_greet and _is_wrapped(above, line, margins.get(above, margin)):

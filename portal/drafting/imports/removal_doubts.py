@@ -38,32 +38,30 @@ _Line = tuple[int, str]
 """The index of a block, and one of its lines."""
 
 
-def keep_ending_text(
-    passages: Sequence[Passage], guessed: Sequence[Part], *, keeps_words: bool
-) -> list[Part]:
+def keep_ending_text(passages: Sequence[Passage], guessed: Sequence[Part]) -> list[Part]:
     """Return the parts of a body and its ending, with each signature cut off where text follows it.
 
-    If the import *keeps_words*, it also keeps the lines that could be either names or text.
+    Lines that could be either names or text are kept.
     """
     parts = list(guessed)
     lists = list(accumulate(bool(conventions.SIGNATORIES_LABEL.match(p.line)) for p in passages))
     runs = groupby(range(len(parts)), lambda n: (guessed[n] in REPLACED_PARTS, lists[n]))
     for run in (list(run) for (is_removed, _), run in runs if is_removed):
         is_closed = guessed[run[0] - 1] is Part.closing
-        for number in run[_count_names([passages[n] for n in run], is_closed, keeps_words) :]:
+        for number in run[_count_names([passages[n] for n in run], is_closed) :]:
             is_body = Part.closing in guessed[number:] or set(parts[:number]) == {Part.body}
             parts[number] = Part.body if is_body else Part.enclosure
     return parts
 
 
-def _count_names(passages: Sequence[Passage], is_closed: bool, keeps_words: bool) -> int:
+def _count_names(passages: Sequence[Passage], is_closed: bool) -> int:
     """Count the *passages* that are a signature or a list of signatories, which may follow a closing."""
     is_listed = bool(conventions.SIGNATORIES_LABEL.match(passages[0].line))
     end = next((n for n, p in enumerate(passages) if _is_text(p, is_listed=is_listed)), len(passages))
     if is_closed < end < len(passages) and _is_heading(passages[end - 1]):
         end -= 1
     start = _count_signer_lines(passages[:end], is_closed)
-    if is_listed or not keeps_words or start == end:
+    if is_listed or start == end:
         return end
     lines = [line for passage in passages[start:end] for line in passage.lines]
     is_signed = any(passage.has(conventions.JOB_TITLE) for passage in passages[:start])

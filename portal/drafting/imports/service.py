@@ -18,6 +18,7 @@ from portal.drafting import service, working_copy
 from portal.drafting.finished_pdf import attach_pdf, store_pdf
 from portal.drafting.images import store_images
 from portal.drafting.imports.conventions import SUBJECT_LABEL, is_salutation
+from portal.drafting.imports.letterhead import NO_LETTERHEAD, Letterhead
 from portal.drafting.imports.losses import ImportNotice, Loss, summarize_losses
 from portal.drafting.imports.parts import PART_LABELS, REPLACED_PARTS, Assignment, Part
 from portal.drafting.imports.passages import split_passages
@@ -37,6 +38,7 @@ from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.plain_text import SourceParser, parse_document
 from portal.drafting.text.validation import validate_document
 from portal.lib.storage.store import FileStore
+from portal.members.service import find_association
 
 if TYPE_CHECKING:
     from portal.drafting.imports.reader import ImportedLetter
@@ -44,6 +46,14 @@ if TYPE_CHECKING:
 _HEAD_KINDS: Final = frozenset({BlockKind.reference, BlockKind.legend})
 _MAX_OPENING: Final = 6
 """The number of paragraphs among which a salutation is looked for."""
+
+
+def load_letterhead(session: Session, act: Actor) -> Letterhead:
+    """Return what an import leaves out as the association's own. It is empty before setup."""
+    if (association := find_association(session, act)) is None:
+        return NO_LETTERHEAD
+    address = [line for lines in association.address.values() for line in lines]
+    return Letterhead(list(association.names.values()), [*address, association.contact])
 
 
 def require_parts(imported: ImportedLetter, parts: Sequence[Part] | None) -> ImportedLetter:

@@ -61,7 +61,7 @@ def join_recipient_lines(body: Body) -> Body:
     passages = split_passages([replace(e, id=str(n)) for n, e in enumerate(entries[:MAX_HEAD])])[:MAX_HEAD]
     recipients = {
         passage.entries[0].id
-        for passage, part in zip(passages, guess_head(passages, keeps_words=True), strict=False)
+        for passage, part in zip(passages, guess_head(passages), strict=False)
         if part is Part.recipient and passage.kind is BlockKind.paragraph
     }
     keys = [[*map(fold_line, to_plain_text(entry.text).split("\n"))] for entry in entries[:MAX_HEAD]]

@@ -14,9 +14,9 @@ DATE = "9 May 2027"
     ("blocks", "expected"),
     [
         (["Una Pike", *ADDRESS, DATE, "Grain Tariffs", "Dear Ms Pike:", BODY], "recipient date subject salutation body"),
-        (["Oats First", "Una Pike", *ADDRESS, DATE, "Tariffs", "Dear Ms Pike:", BODY], "letterhead? recipient? date subject? salutation body"),
-        (["Una Pike", *ADDRESS, DATE, "Grain Tariffs", "Dear Sirs,", BODY], "letterhead? date recipient? salutation body"),
-        (["Al Pike", *ADDRESS, DATE, "Una Pike", "Re: Oats", "Dear Ms Pike:", BODY], "letterhead date recipient subject salutation body"),
+        (["Oats First", "Una Pike", *ADDRESS, DATE, "Tariffs", "Dear Ms Pike:", BODY], "reference? recipient date subject salutation body"),
+        (["Una Pike", *ADDRESS, DATE, "Grain Tariffs", "Dear Sirs,", BODY], "reference? " * 4 + "date recipient salutation body"),
+        (["Al Pike", *ADDRESS, DATE, "Una Pike", "Re: Oats", "Dear Ms Pike:", BODY], "reference? " * 4 + "date recipient subject salutation body"),
         ([DATE, *ADDRESS, "Grain Tariffs", BODY], "date recipient? subject? body"),
         ([DATE, *ADDRESS, "Rye Board", "3 Bay Road", "Rye, KS 66001", "Dear Sirs,", BODY], "date recipient recipient salutation body"),
         ([BODY, "## Hanno aderito:", "Il comitato e altri 84 mugnai:", "Elenco in arrivo..."], "body body? body? body?"),
@@ -31,8 +31,8 @@ def test_guess_is_right_or_marked_as_doubtful(blocks, expected):
 
 @pytest.mark.parametrize("count", [1, len(ADDRESS)])
 def test_address_takes_one_label_or_one_for_each_line(count):
-    text = "\n".join([*ADDRESS, DATE, "Grain Tariffs", "Dear Sirs,", BODY])
-    parts = [Part.recipient] * count + [Part.date, Part.subject, Part.salutation, Part.body]
+    text = "\n".join([DATE, *ADDRESS, "Re: Grain Tariffs", "Dear Sirs,", BODY])
+    parts = [Part.date] + [Part.recipient] * count + [Part.subject, Part.salutation, Part.body]
     assert import_text(text, parts=parts).recipient_lines == ADDRESS
 
 

@@ -31,7 +31,7 @@ def read(*blocks, edits=()):
                 "麦野町長　畑　次郎",
                 BODY_JA,
             ],
-            [4],
+            [3, 4],
         ),
         (["9 May 2027", "Una Pike", "Grain Inspector", BODY], [1, 2]),
         (["# Para Ana Trigo", "Ministra de Comercio", "Señora Ministra,", BODY], [0]),
@@ -49,10 +49,10 @@ def test_doubtful_guesses_are_marked(blocks, expected):
 @pytest.mark.parametrize(
     ("blocks", "expected"),
     [
-        (["架空製粉協会", "Millers Federation", "9 May 2027", "Trade Council", "Dear Sirs,", BODY], "letterhead letterhead date recipient salutation body"),
+        (["架空製粉協会", "Millers Federation", "9 May 2027", "Trade Council", "Dear Sirs,", BODY], "reference reference date recipient salutation body"),
         ([BODY, "Regards,", "Ivy Lund  \nResearch Fellow  \nCereal Institute"], "body closing signature"),
         ([BODY, "En vous remerciant, veuillez agréer nos salutations.", "Luc Blé"], "body closing signature"),
-        ([BODY, "Dans cette attente, nous vous prions d’agréer nos salutations.", "Signataires :", "Luc Blé, meunier"], "body closing signature signature"),
+        ([BODY, "Dans cette attente, nous vous prions d’agréer nos salutations.", "Signataires :", "Luc Blé, meunier"], "body closing signature enclosure"),
         (["決　議　文", "2027年5月9日", "関税局 御中", BODY_JA], "subject date recipient body"),
         (["Korndorf, Bad Mühle, Au und Feld, den 9. Mai 2027", "Sehr geehrte Damen,", BODY], "date salutation body"),
     ],
@@ -79,7 +79,7 @@ def test_addresses_side_by_side_are_read_down_their_columns():
 )
 def test_joining_and_splitting_keep_text_and_markup(blocks, index, offset, expected):
     imported = read(BODY, *blocks, edits=[BlockEdit(index, offset, Part.body)])
-    assert to_source(imported) == f"# \n{BODY}\n{expected}\n"
+    assert to_source(imported) == f"#  {{.unprinted}}\n{BODY}\n{expected}\n"
 
 
 @pytest.mark.variation

@@ -89,7 +89,7 @@ def import_body(body):
     imported = import_file(make_file(body), "letter.docx")
     losses = {notice.loss.value: notice.examples for notice in imported.notices}
     assert "Harbour fees" in losses.pop("header")[0]
-    return to_source(imported).removeprefix("# \n"), losses
+    return to_source(imported).removeprefix("#  {.unprinted}\n"), losses
 
 
 def test_imported_list_numbers_match_word_numbering():

@@ -162,11 +162,10 @@ def test_subject_below_the_salutation_is_printed_once_and_moves_only_on_request(
     assert print_letter(set_subject(imported, "Towpaths")).split() == f"{ADDRESS} {expected} {BODY}".split()
 
 
-@pytest.mark.parametrize(("letterhead", "style"), [(None, None), (OURS, "unprinted")])
-def test_opening_heading_is_printed_as_the_subject_of_a_programs_letter(letterhead, style):
+def test_opening_heading_stays_above_the_address():
     source = f"# Open letter on towpaths\n\n{ADDRESS}\n\n{DEAR}\n\n{BODY}"
-    text = import_text(source, markdown=True, letterhead=letterhead).texts["en"]
-    assert (text.subject, text.subject_style) == ("Open letter on towpaths", style)
+    text = import_text(source, markdown=True).texts["en"]
+    assert (text.subject, text.subject_style) == ("Open letter on towpaths", "unprinted")
     assert not text.sections[0].heading
 
 
@@ -207,12 +206,6 @@ def test_naming_the_letter_after_an_unrecognised_line_prints_it_once_as_the_titl
     document = imported.to_document("")
     assert document.subject_style == {"ja": "plain"}
     assert "北浜の声" not in [block.text for block in document.iter_blocks("ja")]
-
-
-def test_program_gets_the_document_of_earlier_releases():
-    document = import_text(f"By email\n\n{TEXT['en']}").to_document("Towpaths")
-    assert "subject_style" not in document.as_json()
-    assert next(document.iter_blocks("en")).kind is BlockKind.salutation
 
 
 def test_contact_details_in_a_footer_are_shown_as_removed():

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from portal.core.errors import ValidationError
 from portal.drafting.imports.assembly import find_letter_parts
 from portal.drafting.imports.ending import find_typed_signatories
+from portal.drafting.imports.letterhead import Letterhead
 from portal.drafting.imports.losses import Body, Loss
 from portal.drafting.imports.parts import REPLACED_PARTS, Part
 from portal.drafting.imports.reader import build_letter, import_text
@@ -26,9 +27,9 @@ BODY_JA = "新しい穀物関税の導入を延期されるよう要望いたし
 
 def split(*blocks, parts=None):
     """Import *blocks* as one Markdown letter. *parts* overrides the detected part of each block."""
-    return import_text(
-        "\n\n".join(re.sub(r"\n(?![|-])", "  \n", block) for block in blocks), markdown=True, parts=parts
-    )
+    text = "\n\n".join(re.sub(r"\n(?![|-])", "  \n", block) for block in blocks)
+    own = Letterhead(["Millers Federation", "架空製粉協会"], ["www.millers.example"])
+    return import_text(text, markdown=True, parts=parts, letterhead=own)
 
 
 def get_parts(imported):
@@ -43,7 +44,7 @@ def test_finished_letter_fills_its_fields_and_keeps_only_its_text():
         "Encl.: Price survey", "cc: Trade Committee; Farm Office", "Annex A: Prices", "Prices rose in May.",
     )  # fmt: skip
     assert to_source(imported) == (
-        "# Grain tariff\nPRIVATE AND CONFIDENTIAL {.legend}\nDocket No. 27-114\n"
+        "# Grain tariff {.re}\nBY COURIER {.reference}\nPRIVATE AND CONFIDENTIAL {.legend}\nDocket No. 27-114\n"
         f"Dear Secretary Pike:\n{BODY}\nSincerely, {{.closing}}\n"
         "Encl.: Price survey {.enclosure}\n## Annex A: Prices {.appendix}\nPrices rose in May.\n"
     )
@@ -54,17 +55,17 @@ def test_finished_letter_fills_its_fields_and_keeps_only_its_text():
     assert "Oat & Rye Ltd" in imported.notices[0].examples
 
 
-def test_japanese_joint_request_offers_its_senders_as_signatories():
+def test_japanese_joint_request_keeps_the_other_sender_in_its_text():
     imported = split(
         "製粉協発第12号", "令和９年５月９日", "通商大臣\n架空 太郎 殿", "架空製粉協会　会長　見本 一郎\n例示製麺組合　理事長　仮名 花子",
         "陳　情　書", f"拝啓　{BODY_JA}　敬具", "記", "一年間延期すること。", "以　上", "別紙１", "価格の推移です。",
     )  # fmt: skip
     assert to_source(imported) == (
-        f"# 陳情書\n製粉協発第12号 {{.reference}}\n拝啓 {{.salutation}}\n{BODY_JA}\n敬具\n記\n一年間延期すること。\n"
+        f"# 陳情書 {{.plain}}\n製粉協発第12号 {{.reference}}\n例示製麺組合　理事長　仮名 花子 {{.reference}}\n"
+        f"拝啓 {{.salutation}}\n{BODY_JA}\n敬具\n記\n一年間延期すること。\n"
         "以上 {.closing}\n## 別紙１ {.appendix}\n価格の推移です。\n"
     )
     assert imported.recipient_lines == ("通商大臣", "架空 太郎 殿")
-    assert imported.signatories == ("架空製粉協会", "例示製麺組合")
 
 
 def test_clean_text_needs_no_review():
@@ -90,14 +91,14 @@ def test_clean_text_needs_no_review():
         ([BODY_JA, "賛同団体", "架空製粉協会、むぎを守る会、例示製麺組合、見本ベーカリー、仮名精麦株式会社"], "body signatories signatories"),
         ([BODY_JA, "賛同団体", "当協会は、関税の延期と根拠の公表について、引き続き政府に申入れを行う予定"], "body body body"),
         ([BODY_JA, "問合せ先", "架空製粉協会\n事務局長 見本 一郎"], "body body body"),
-        ([BODY_JA, "令和９年５月９日", "架空市議会", "通商大臣", "関税局長 見本 一郎 殿"], "body date signature recipient recipient"),
+        ([BODY_JA, "令和９年５月９日", "架空市議会", "通商大臣", "関税局長 見本 一郎 殿"], "body date enclosure recipient recipient"),
         ([BODY, "9 May 2027", "Hearing", "9 June 2027", "Decision"], "body body body body body"),
-        ([BODY, "Regards,", "## Businesses", "Oatco", "## Individuals", "Ivy Lund"], "body closing signatories signatories signatories signatories"),
+        ([BODY, "Regards,", "## Businesses", "Oatco", "## Individuals", "Ivy Lund"], "body closing signature enclosure enclosure enclosure"),
         ([BODY, "Signatories:", "Oatco", "## Prices", "| Oats | 12 |"], "body signatories signatories appendix appendix"),
         (["Keep Grain Moving", BODY], "subject body"),
         (["Grain Coalition Letter", "May __ , 2027", "Dear Sirs,", BODY], "subject date salutation body"),
         (["Dear Sirs,", "## Letter of support for the mills", BODY], "salutation subject body"),
-        (["Oat Mills Ltd", "4 Corn Drive", "9 May 2027", "Dear Sirs,", BODY], "letterhead letterhead date salutation body"),
+        (["Oat Mills Ltd", "4 Corn Drive", "9 May 2027", "Dear Sirs,", BODY], "reference reference date salutation body"),
         ([BODY, "Thank you,", "We also ask for two things.", "- A Review\n- A Hearing", "Sincerely,"], "body body body body closing"),
         ([BODY, "Thank you,", "We also ask for two things.", "- A Review\n- A Hearing"], "body body body body"),
         ([BODY, "Thank you,", "Owen Hale"], "body closing signature"),
@@ -115,7 +116,7 @@ def test_clean_text_needs_no_review():
         (["報道関係者各位", "令和９年５月９日", "穀物関税に関する共同声明", BODY_JA], "legend date subject body"),
         (["2027年5月9日", "麦畑を未来に残せ", "穀物関税に関する共同声明", BODY_JA], "date subject subject body"),
         ([BODY_JA, "むぎを守る会", "見本ベーカリー", "Institute for cereal studies", "Oatco"], "body signatories signatories signatories signatories"),
-        (["Date: May —, 2027", "To: Trade Office CC: Farm Office Re: Grain tariff", BODY], "date recipient copy subject body"),
+        (["Date: May —, 2027", "To: Trade Office CC: Farm Office Re: Grain tariff", BODY], "date recipient reference subject body"),
         ([BODY, "Signatures from mills", "Oatco"], "body signatories signatories"),
         (["各位", "共同声明", BODY_JA], "legend subject body"),
         (["会員各位", "関税の見直しについて", BODY_JA], "recipient subject body"),
@@ -164,7 +165,7 @@ def test_overlong_subtitle_is_assigned_to_the_reference():
 def test_impossible_override_keeps_the_block_in_the_body():
     imported = split(BODY, "| Oats | 12 |", "Draft", parts=[Part.body, Part.closing, Part.legend])
     assert get_parts(imported) == "body body legend"
-    assert to_source(imported) == f"# \nDraft {{.legend}}\n{BODY}\n| Oats | 12 |\n"
+    assert to_source(imported) == f"#  {{.unprinted}}\nDraft {{.legend}}\n{BODY}\n| Oats | 12 |\n"
 
 
 def test_override_of_wrong_length_is_rejected():
@@ -205,7 +206,7 @@ def test_typed_signatories_are_found_in_edited_text(ending, expected):
 # Each slot of a letter, in order: its part and the blocks that may fill it. No line contains another.
 ENGLISH_SLOTS = [
     (Part.date, ["9 May 2027", "May 9th, 2027", "Ghent, 09.05.2027"]),
-    (Part.delivery, ["VIA EMAIL", "By hand"]),
+    (Part.reference, ["VIA EMAIL", "By hand"]),
     (Part.legend, ["Without prejudice", "CONFIDENTIAL"]),
     (Part.reference, ["Your ref: T/114", "Docket No. 27-114"]),
     (Part.recipient, ["The Honorable Una Pike\n4 Corn Street", "Ms Ada Roe\nTariff Office"]),
@@ -280,6 +281,8 @@ def test_parts_are_recognized_in_any_combination(letter):
     ambiguous = (
         set() if Part.closing in present else {Part.signatories, Part.enclosure, Part.copy, Part.appendix}
     )
+    if {"Copies to:\nBudget Clerk", "写し：農政局"} & {block for _, block in letter}:
+        ambiguous.add(Part.copy)  # Rensho would print another label.
     if present[:2] == [Part.recipient, Part.body]:
         ambiguous.add(Part.recipient)
     for part, expected in zip(assigned, (p for p, block in letter for _ in list_lines(block)), strict=True):

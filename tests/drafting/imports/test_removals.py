@@ -2,6 +2,7 @@
 
 import pytest
 
+from portal.drafting.imports.letterhead import Letterhead
 from portal.drafting.imports.losses import Loss
 from portal.drafting.imports.reader import import_text
 
@@ -27,13 +28,13 @@ DATE = "9 May 2027"
         f"{TEXT}|?Save our union|?Sack this director",
         f"{TEXT}|?Oat Council|?Rye Council",
         f"{TEXT}|?{DATE}|?Town Hall",
-        f"?Rye Council|12 Mill Road|{DATE}|{TEXT}",
+        f"?Rye Council|?3 Bay Road|{DATE}|{TEXT}",
         f"?Rye Council|Mr Al Roe|{TEXT}",
         f"?Reply By Friday|{DATE}|Mr Al Roe|{TEXT}",
         f"Mr Al Roe|?Deadline, {DATE}|{TEXT}",
         f"{DATE}|Mr Al Roe|?1 June 2027|{TEXT}",
-        f"?By email to Una Pike|Mr Al Roe|{TEXT}",
-        "Joint statement|?Through the post we learned of the tariff.|We object to it.",
+        f"By email to Una Pike|Mr Al Roe|{TEXT}",
+        "Joint statement|Through the post we learned of the tariff.|We object to it.",
         "Joint statement|?Council Must Act Now|We object to it.",
         f"{TEXT_JA}|敬具|架空麦作協会|?なお、協会への回答は金曜日まで",
         f"畑 次郎 様|?麦野市長 森花子|架空麦作協会|{TEXT_JA}",
@@ -47,7 +48,8 @@ DATE = "9 May 2027"
     ],
 )
 def test_only_the_blocks_with_a_question_mark_are_doubtful(source):
-    blocks = import_text(source.replace("?", "").replace("|", "\n\n")).assignments
+    own = Letterhead(["Grain Council", "架空麦作協会"], ["12 Mill Road"])
+    blocks = import_text(source.replace("?", "").replace("|", "\n\n"), letterhead=own).assignments
     marked = [text[1:] for text in source.split("|") if text.startswith("?")]
     assert [block.text for block in blocks if block.is_doubtful] == marked
 
