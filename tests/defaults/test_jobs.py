@@ -7,7 +7,7 @@ both. A job that only a person can do has no ``by_program``.
 
 import pytest
 
-from tests.defaults.jobs import editions
+from tests.defaults.jobs import api_defaults, editions
 
 JOBS = [
     editions.SendWithCopy,
@@ -16,7 +16,9 @@ JOBS = [
     # The roll
     # Imports
     # Names
-    # API defaults
+    api_defaults.MissDeadline,
+    api_defaults.SendTypedSignatories,
+    api_defaults.ImportDoubtfulLine,
     # Exports and salts
     # Restoring
     # Accounts

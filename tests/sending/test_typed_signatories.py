@@ -47,7 +47,7 @@ def test_review_sends_typed_signatories_only_when_confirmed(site, office):  # no
 
 @pytest.mark.variation
 @pytest.mark.parametrize("route", ["send", "rounds"])
-def test_api_reports_typed_signatories_or_rejects_them_on_request(app, office, route):
+def test_api_rejects_typed_signatories_or_reports_them_on_request(app, office, route):
     type_signatories(office)
     scopes = [Scope.requests_write, Scope.rounds_write]
     token = db.run(tokens.create_token, office.staff, name="CRM", valid_for=timedelta(days=1), scopes=scopes)
@@ -63,9 +63,11 @@ def test_api_reports_typed_signatories_or_rejects_them_on_request(app, office, r
             office.staff,
         )
     client, headers = app.test_client(), {"Authorization": f"Bearer {token.secret}"}
-    rejected = client.post(path, json={**body, "accept_typed_signatories": False}, headers=headers)
+    rejected = client.post(path, json=body, headers=headers)
     assert (rejected.status_code, NAME in rejected.text) == (409, True)
-    (notice,) = client.post(path, json=body, headers=headers).json["notices"]
+    (notice,) = client.post(path, json=body | {"accept_typed_signatories": True}, headers=headers).json[
+        "notices"
+    ]
     assert (notice["code"], NAME in notice["message"]) == ("typed_signatories", True)
 
 

@@ -65,14 +65,14 @@ class Opening(RequestModel):
             description="What to do if the text seems to contain a typed signature or list of signatories. "
             "If true, signing opens and `notices` quotes the lines. If false, the response is 409."
         ),
-    ] = True
+    ] = False
     pause_at_deadline: Annotated[
         bool,
         Field(
             description="If true, a round that misses its quorum waits 14 days to be extended, and a carried "
             "one can be reopened at Standard assurance. If false, closing is final."
         ),
-    ] = False
+    ] = True
 
 
 class _Reopening(RequestModel):
