@@ -109,7 +109,7 @@ def _run_operation(operation: Operation, **options: Any) -> None:
 def _call_api(client: ApiClient, operation: Operation, path: str, options: Mapping[str, Any]) -> Any:
     """Call the operation and return all items of a list, a single object, or bytes.
 
-    An update first fetches the resource, then changes only the given fields.
+    An update first fetches the ETag of the resource.
     """
     if operation.paging:
         return list(client.items(path, options["cursor"]))
@@ -117,11 +117,7 @@ def _call_api(client: ApiClient, operation: Operation, path: str, options: Mappi
     body: dict[str, Any] = {}
     if operation.body:
         if operation.edits:
-            current = client.request("GET", path)
-            headers["If-Match"] = current.etag
-            body = {
-                name: value for name, value in current.json().items() if name in operation.body.model_fields
-            }
+            headers["If-Match"] = client.request("GET", path).etag
         for field in options["fields"]:
             _set_field(body, operation.body, field)
     response = client.request(operation.method, path, body if operation.body else None, headers)

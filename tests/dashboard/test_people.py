@@ -221,7 +221,7 @@ def test_colleague_with_only_an_address_can_be_erased(draft):
 
 def test_api_changes_colleagues_only_when_they_are_listed(draft):
     def put(**fields):
-        body = api.MemberEntry(names={"en": "Acme"}, contact_email=EMAIL, **fields)
+        body = api.MemberChange(**fields)
         member = change(
             draft, api.edit_member, body=body, if_match=SimpleNamespace(require=lambda _old: None)
         )

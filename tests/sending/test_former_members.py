@@ -190,7 +190,7 @@ def test_account_keeps_only_the_signers_pages(app, office, role, status):
 
 def test_api_ends_and_restores_a_membership(office):
     def put(**fields):
-        body = api.MemberEntry(names=api.Names(en=ACME), **fields)
+        body = api.MemberChange(**fields)
         arguments = {"member_id": office.members[ACME], "body": body, "if_match": Mock()}
         return db.run(api.edit_member, office.staff, **arguments).left_at is not None
 

@@ -25,6 +25,7 @@ from portal.api.rest.schemas import (
     Upload,
 )
 from portal.api.rest.scopes import Scope
+from portal.api.rest.updates import UpdateModel
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, ValidationError
@@ -46,44 +47,49 @@ class AddresseeEntry(RequestModel):
     person: LocalizedShortText = Field(default_factory=dict)
     address: LocalizedAddress = Field(default_factory=dict)
     email: Annotated[str, Field(max_length=320)] | None = None
-    recipients: Annotated[
-        list[ShortText], Field(description="Additional recipients. Unchanged if omitted.")
-    ] = Field(default_factory=list)
-    cc: Annotated[list[ShortText], Field(description="Copy recipients. Unchanged if omitted.")] = Field(
+    recipients: Annotated[list[ShortText], Field(description="Additional recipients.")] = Field(
         default_factory=list
     )
+    cc: Annotated[list[ShortText], Field(description="Copy recipients.")] = Field(default_factory=list)
     statement: Annotated[
         bool, Field(description="True for a statement, which has no recipient. `names` must then be `{}`.")
     ] = False
 
     def values(self) -> dict[str, Any]:
-        """Return the addressee for the campaign service. An empty office or person becomes None."""
+        """Return the addressee for the campaign service. An empty office, person or email is None."""
         if self.statement and self.names:
             raise ValidationError([FieldError("addressee", msg("A statement cannot have a recipient."))])
-        omitted = {"cc"} if self.statement else {"recipients", "cc"}
-        values = self.model_dump(mode="json", exclude={"statement", *(omitted - self.model_fields_set)})
+        values = self.model_dump(mode="json", exclude={"statement", *({"cc"} - self.model_fields_set)})
         # Unless a statement was requested, a missing name is passed as a blank one, which is rejected.
         names = values["names"] or ({} if self.statement else {"en": ""})
-        return values | {"names": names} | {key: values[key] or None for key in ("office", "person")}
+        return values | {"names": names} | {key: values[key] or None for key in ("office", "person", "email")}
 
 
 class CampaignEntry(RequestModel):
-    """A campaign's complete details. Texts are keyed by language."""
+    """A campaign's details. Texts are keyed by language."""
 
     title: LocalizedShortText
     summary: LocalizedLongText = Field(default_factory=dict)
     addressee: AddresseeEntry
     order_rule: members.OrderRule = members.OrderRule.gojuon
-    collects_works: Annotated[
-        bool, Field(description="Whether members submit works lists. Unchanged if an update omits it.")
-    ] = True
+    collects_works: Annotated[bool, Field(description="Whether members submit works lists.")] = True
 
     def values(self) -> dict[str, Any]:
         """Return the arguments for the campaign service."""
-        values = self.model_dump(mode="json") | {"addressee": self.addressee.values()}
-        if "collects_works" not in self.model_fields_set:
-            del values["collects_works"]
-        return values
+        return dict(self) | {"addressee": self.addressee.values(), "order_rule": str(self.order_rule)}
+
+
+class _AddresseeChange(AddresseeEntry, UpdateModel):
+    """Changes to the addressee. Another name needs any stored `office`, `person`, `address` and `email`."""
+
+    names: LocalizedShortText = Field(default_factory=dict)
+
+
+class CampaignChange(CampaignEntry, UpdateModel):
+    """Changes to a campaign. An omitted field or language keeps its value, and an empty one is cleared."""
+
+    title: LocalizedShortText = Field(default_factory=dict)
+    addressee: _AddresseeChange = Field(default_factory=_AddresseeChange)
 
 
 class Addressee(ResponseModel):
@@ -167,8 +173,8 @@ class ExhibitEntry(RequestModel):
     addressee_only: AddresseeOnly = False
 
 
-class ExhibitChange(RequestModel):
-    """Changes to an exhibit. An omitted field keeps its value, and an empty one is cleared."""
+class ExhibitChange(UpdateModel):
+    """Changes to an exhibit. An omitted field or language keeps its value, and an empty one is cleared."""
 
     title: LocalizedShortText | None = None
     note: LocalizedLongText | None = None
@@ -228,13 +234,20 @@ def get_campaign(session: Session, act: Actor, campaign_id: Id) -> Campaign:
 
 @api.route("PUT /campaigns/{campaign_id}", WRITE, msg("Update a campaign"))
 def edit_campaign(
-    session: Session, act: Actor, campaign_id: Id, body: CampaignEntry, if_match: IfMatch
+    session: Session, act: Actor, campaign_id: Id, body: CampaignChange, if_match: IfMatch
 ) -> Campaign:
-    """Replace the campaign's details. An open vote keeps the addressee that it was opened with."""
+    """Change the campaign's details. An open vote keeps the addressee that it was opened with."""
     campaigns.lock_campaign(session, campaign_id)
-    if_match.require(get_campaign(session, act, campaign_id))
+    current = get_campaign(session, act, campaign_id)
+    if_match.require(current)
+    entry = body.fill_from(current.model_dump())
+    before, after = {*current.addressee.names.values()}, {*entry.addressee.names.values()}
+    is_translated = after and (before <= after or after <= before)  # At most a language was added or removed.
+    if before and not is_translated:
+        fields = ("office", "person", "address", "email", *(() if after else ("recipients",)))
+        body.addressee.require_given(fields, current.addressee.model_dump(), "addressee.")
     return _serialize_campaign(
-        campaigns.update_campaign(session, act, campaign_id=campaign_id, **body.values())
+        campaigns.update_campaign(session, act, campaign_id=campaign_id, **entry.values())
     )
 
 
@@ -310,8 +323,10 @@ def edit_exhibit(
     """Change an exhibit's description or audience. Existing votes keep the earlier version."""
     campaigns.lock_campaign(session, get_exhibit(session, act, exhibit_id).campaign_id)
     session.expire_all()
-    if_match.require(get_exhibit(session, act, exhibit_id))
-    return Exhibit.of(evidence.edit_exhibit(session, act, exhibit_id=exhibit_id, **body.model_dump()))
+    current = get_exhibit(session, act, exhibit_id)
+    if_match.require(current)
+    values = body.fill_from(current.model_dump()).model_dump()
+    return Exhibit.of(evidence.edit_exhibit(session, act, exhibit_id=exhibit_id, **values))
 
 
 @api.route("DELETE /exhibits/{exhibit_id}", WRITE, msg("Remove an exhibit"))

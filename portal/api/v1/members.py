@@ -1,6 +1,6 @@
 """API operations on the member registry, registry imports, seats and invitations."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import astuple, replace
 from datetime import date, datetime
 from typing import Annotated, Literal, NamedTuple
@@ -24,10 +24,12 @@ from portal.api.rest.schemas import (
     Upload,
 )
 from portal.api.rest.scopes import Scope
+from portal.api.rest.updates import UpdateModel
 from portal.api.v1.table_imports import TableOptions, TableReport, serialize_report
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
+from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson, list_colleagues
 from portal.members.people.service import clean_person, replace_colleagues
@@ -37,11 +39,13 @@ from portal.members.registry.membership import set_has_left
 from portal.members.registry.review import read_registry_state
 from portal.members.registry.saved_columns import get_saved_columns
 from portal.members.registry.updates import update_member
-from portal.signoffs.corrections.recipient_names import NameChange, compare_names
 
 api = OperationGroup("members", msg("Members and users"))
 READ, WRITE = Scope.members_read, Scope.members_write
 _IGNORED = Field(description="Read-only. It is ignored, so that a response can be sent back.")
+_COLLEAGUES = Field(
+    max_length=MAX_COLLEAGUES, description="Everyone who is copied. Anyone left out loses access."
+)
 
 
 class Names(RequestModel):
@@ -61,7 +65,7 @@ class ColleagueEntry(RequestModel):
 
 
 class MemberEntry(RequestModel):
-    """A member's complete registry entry."""
+    """A member's registry entry."""
 
     code: ShortText | None = None
     names: Names
@@ -80,34 +84,13 @@ class MemberEntry(RequestModel):
     weight: Annotated[int, Field(ge=1, le=1_000_000), ACCEPT_WHOLE_FLOAT] = 1
     corporate_number: ShortText | None = None
     lei: ShortText | None = None
-    contact_email: Annotated[
-        str,
-        Field(
-            max_length=320,
-            description="The contact's email address. If omitted, it is unchanged, or cleared if the "
-            "contact's name changes by more than its spelling.",
-        ),
-    ] = ""
-    contact_name: Annotated[
-        ShortText | None, Field(description="The contact's name. Unchanged if omitted.")
-    ] = None
-    contact_title: Annotated[
-        ShortText | None,
-        Field(
-            description="The contact's job title. If omitted, it is unchanged, or cleared if both the "
-            "contact's name and address change."
-        ),
-    ] = None
-    colleagues: Annotated[
-        list[ColleagueEntry] | None,
-        Field(
-            max_length=MAX_COLLEAGUES,
-            description="Everyone who is copied. Anyone left out loses access. Unchanged if omitted.",
-        ),
-    ] = None
-    has_left: Annotated[
-        bool | None, Field(description="Whether the company has left the association. Unchanged if omitted.")
-    ] = None
+    contact_email: Annotated[str, Field(max_length=320, description="The contact's email address.")] = ""
+    contact_name: Annotated[ShortText | None, Field(description="The contact's name.")] = None
+    contact_title: Annotated[ShortText | None, Field(description="The contact's job title.")] = None
+    colleagues: Annotated[list[ColleagueEntry] | None, _COLLEAGUES] = None
+    has_left: Annotated[bool | None, Field(description="Whether the company has left the association.")] = (
+        None
+    )
     id: Annotated[str | None, _IGNORED] = None
     left_at: Annotated[str | None, _IGNORED] = None
     signer_name: Annotated[str | None, _IGNORED] = None
@@ -127,6 +110,22 @@ class MemberEntry(RequestModel):
             weight=self.weight,
             default_country=default_country,
         )
+
+
+class _NamesChange(Names, UpdateModel):
+    """Changes to the legal name."""
+
+
+class _ColleagueChange(ColleagueEntry, UpdateModel):
+    """Someone who is copied. An omitted field keeps the value that is stored for this address."""
+
+
+class MemberChange(MemberEntry, UpdateModel):
+    """Changes to a member. An omitted field keeps its value, and an empty one is cleared."""
+
+    names: _NamesChange = Field(default_factory=_NamesChange)
+    country: Annotated[str | None, Field(pattern="^([A-Z]{2})?$", description="An ISO 3166-1 code.")] = None
+    colleagues: Annotated[list[_ColleagueChange] | None, _COLLEAGUES] = None  # type: ignore[assignment]
 
 
 class Colleague(ResponseModel):
@@ -288,11 +287,9 @@ def _serialize_member(session: Session, view: members.MemberView) -> Member:
     return _serialize_members(session, [view])[0]
 
 
-def _read_colleagues(body: MemberEntry) -> list[CompanyPerson] | None:
-    if body.colleagues is None:
-        return None
+def _read_colleagues(entries: Iterable[ColleagueEntry]) -> list[CompanyPerson]:
     try:
-        return [clean_person(CompanyPerson(**entry.model_dump())) for entry in body.colleagues]
+        return [clean_person(CompanyPerson(**entry.model_dump())) for entry in entries]
     except ValidationError as error:
         raise ValidationError([FieldError("colleagues", one.sentence) for one in error.problems]) from error
 
@@ -364,7 +361,7 @@ def create_member(session: Session, act: Actor, body: MemberEntry) -> Member:
     """Create a member. Returns 409 if another member has the same code, corporate number or LEI."""
     row = body.row(members.get_default_country(session))
     view = members.create_member(session, act, row=row)
-    if people := _read_colleagues(body):
+    if people := _read_colleagues(body.colleagues or ()):
         replace_colleagues(session, act, member_id=view.id, people=people, contact_email=row.contact_email)
     return _store_membership(session, act, view.id, body)
 
@@ -376,30 +373,30 @@ def get_member(session: Session, act: Actor, member_id: Id) -> Member:
 
 
 @api.route("PUT /members/{member_id}", WRITE, msg("Update a member"))
-def edit_member(session: Session, act: Actor, member_id: Id, body: MemberEntry, if_match: IfMatch) -> Member:
-    """Replace the member's entire entry. Documents that are already signed keep the old names.
+def edit_member(session: Session, act: Actor, member_id: Id, body: MemberChange, if_match: IfMatch) -> Member:
+    """Change the member's entry. Documents that are already signed keep the old names.
 
     A new `contact_email` ends the old address's access and receives its letters, unless the old address is
-    among the `colleagues`. An omitted one is unchanged, unless `contact_name` names another person: then it
-    counts as blank. A blank one removes the contact, but ends no access until another address follows it.
+    among the `colleagues`. A blank one removes the contact, but ends no access until another address follows
+    it. Another `contact_name` returns 422 if a stored `contact_email` or `contact_title` is omitted.
     A new contact becomes the signer. Repeating or correcting the contact keeps an appointed signer.
     """
     view = members.get_member(session, act, member_id=member_id)
-    if_match.require(_serialize_member(session, view))
-    country = "" if body.country == view.country else members.get_default_country(session)
-    row = replace(body.row(country), legal_name=view.legal_name)
-    names = [name for name in (view.contact_name, row.contact_name) if name]
-    is_same_person = len(names) < 2 or compare_names(*names) is not NameChange.other
-    if "contact_email" not in body.model_fields_set and is_same_person:
-        row = replace(row, contact_email=view.contact_email)
-    is_successor = row.contact_email != view.contact_email and row.contact_name not in {
-        None,
-        view.contact_name,
-    }
-    if is_successor and row.contact_title is None:
-        row = replace(row, contact_title="")
+    current = _serialize_member(session, view)
+    if_match.require(current)
+    stored = current.model_dump(mode="json", exclude={"colleagues"})
+    if view.contact_name and (body.contact_name or "").strip() not in {"", view.contact_name}:
+        body.require_given(("contact_email", "contact_title"), stored)
+    default_country = view.country if body.country is None else ""
+    row = replace(body.fill_from(stored).row(default_country), legal_name=view.legal_name)
+    colleagues = None
+    if body.colleagues is not None:
+        known = {address_key(person.email): person.model_dump() for person in current.colleagues}
+        colleagues = _read_colleagues(
+            entry.fill_from(known.get(address_key(entry.email), {})) for entry in body.colleagues
+        )
     is_renamed = (row.names, row.reading) != (view.names, view.reading)  # An import may have left no reading.
-    update_member(session, act, view, row, colleagues=_read_colleagues(body), require_reading=is_renamed)
+    update_member(session, act, view, row, colleagues=colleagues, require_reading=is_renamed)
     return _store_membership(session, act, member_id, body)
 
 
