@@ -22,6 +22,7 @@ from portal.members.merge_plan import MergePlan
 from portal.works.fields.validation import WorkColumns, apply_default_consent
 from portal.works.formats.spreadsheet import MAX_ROWS
 from portal.works.lists import undo
+from portal.works.lists.dropped_restrictions import move_restrictions
 from portal.works.lists.service import (
     count_invalid_rows,
     count_rows,
@@ -102,6 +103,7 @@ def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> 
             insert_works(session, DraftWork.__table__, {"list_id": target.id}, new_works, first=first)
             _move_invalid_rows(session, row, target)
             _reopen_as_draft(session, act, target, len(new_works))
+        move_restrictions(session, row.id, target.id)
         _delete_list(session, row)
     session.flush()
 

@@ -109,6 +109,16 @@ class DraftWork(_WorkColumnsMixin, Base):
     )
 
 
+class DroppedRestriction(Base):
+    """The restriction that a title had when its row left a list. It applies again if the title returns."""
+
+    __tablename__ = "works_restriction"
+
+    list_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_list.id"), primary_key=True)
+    title: Mapped[str] = mapped_column(sa.Text, primary_key=True)
+    consent: Mapped[str] = mapped_column(sa.String(32), comment="addressee or withheld")
+
+
 class Upload(Base):
     """A parsed file awaiting confirmation. A list has at most one."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import Final
+from itertools import chain
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -16,13 +16,11 @@ from portal.members.member_merge import list_company_ids
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkListing
 from portal.works.formats.spreadsheet import ReadResult
+from portal.works.lists.dropped_restrictions import RESTRICTIONS
 from portal.works.matching.diff import match_list_versions
 from portal.works.matching.titles import title_keys
-from portal.works.models import DraftWork, WorksList
+from portal.works.models import DraftWork, DroppedRestriction, WorksList
 from portal.works.repository import load_draft_works
-
-_RESTRICTIONS: Final = (WorkListing.addressee, WorkListing.withheld)
-"""The narrowest comes last."""
 
 
 def inherit_listings(
@@ -37,7 +35,8 @@ def inherit_listings(
     for list_id in _list_sources(session, campaign_id, member_id):
         if not pending:
             break
-        for index, restriction in _match_restrictions(load_draft_works(session, list_id)[1], rows):
+        listed = _match_restrictions(load_draft_works(session, list_id)[1], rows)
+        for index, restriction in chain(listed, _match_dropped(session, list_id, rows)):
             if index in pending:
                 pending.remove(index)
                 consents[index] = restriction
@@ -64,9 +63,10 @@ def carry_restrictions(session: Session, campaign_id: str, member_id: str, resul
 
 @db.prepared_query
 def _select_lists(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
-    restricts = sa.exists().where(DraftWork.list_id == WorksList.id, DraftWork.consent.in_(_RESTRICTIONS))
+    restricts = sa.exists().where(DraftWork.list_id == WorksList.id, DraftWork.consent.in_(RESTRICTIONS))
+    has_dropped = sa.exists().where(DroppedRestriction.list_id == WorksList.id)
     return (
-        sa.select(WorksList.id, restricts.label("restricts"))
+        sa.select(WorksList.id, (restricts | has_dropped).label("restricts"))
         .where(WorksList.member_id.in_(member_ids))
         .order_by(WorksList.campaign_id != campaign_id, WorksList.changed_at.desc(), WorksList.id.desc())
     )
@@ -80,19 +80,29 @@ def _list_sources(session: Session, campaign_id: str, member_id: str) -> list[st
     return [source.id for source in sources]
 
 
+def _match_dropped(session: Session, list_id: str, rows: WorkColumns) -> Iterator[tuple[int, WorkListing]]:
+    """Yield the index of each row whose title was restricted when it left the list, with that restriction."""
+    query = sa.select(DroppedRestriction.title, DroppedRestriction.consent).filter_by(list_id=list_id)
+    dropped = session.execute(query.order_by(DroppedRestriction.consent)).all()
+    by_title = dict(zip(title_keys([row.title for row in dropped]), dropped, strict=True))
+    for index, title in enumerate(title_keys(rows.fields["title"]) if dropped else ()):
+        if title in by_title:
+            yield index, WorkListing(by_title[title].consent)
+
+
 def _match_restrictions(earlier: WorkColumns, rows: WorkColumns) -> Iterator[tuple[int, WorkListing | None]]:
     """Yield the index of each row that *earlier* has, with its restriction there, if any."""
     old_titles, titles = title_keys(earlier.fields["title"]), title_keys(rows.fields["title"])
     consents = earlier.fields["consent"]
     by_title: dict[str, WorkListing] = {
         title: restriction
-        for restriction in _RESTRICTIONS
+        for restriction in RESTRICTIONS
         for title, consent in zip(old_titles, consents, strict=True)
         if consent == restriction
     }
     for index, match in enumerate(match_list_versions(earlier, rows)):
         title = titles[index]
-        own = consents[match] if match is not None and consents[match] in _RESTRICTIONS else None
+        own = consents[match] if match is not None and consents[match] in RESTRICTIONS else None
         if match is not None and old_titles[match] == title:
             # A remake shares its title, so only the same type and date rule out a namesake's restriction.
             is_same = all(

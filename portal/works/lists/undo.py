@@ -13,6 +13,7 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.works import remarks
+from portal.works.lists.dropped_restrictions import save_restrictions
 from portal.works.models import DraftWork, InvalidRow, StagedWork, UndoRecord, WorksList
 
 _STAGED = StagedWork.__table__.columns
@@ -35,8 +36,10 @@ def save_undo_point(
 
     *taken* is a condition on `DraftWork` that selects the rows the change removes. *added_from* is the first
     row number that it adds, or None. Set *mending* if the change affects the invalid rows.
+    The restrictions of the removed rows outlive the undo data.
     """
     discard_undo_point(session, row)
+    save_restrictions(session, row.id, taken)
     snapshot_id = new_id()
     source = sa.select(
         sa.literal(snapshot_id, type_=_STAGED["upload_id"].type),
@@ -86,6 +89,7 @@ def restore_undo_point(session: Session, row: WorksList) -> None:
     """Restore the rows to their state before the last change. Check `can_undo_change` first."""
     record = session.get_one(UndoRecord, row.id)
     if record.added_from is not None:
+        save_restrictions(session, row.id, DraftWork.number >= record.added_from, can_lift=False)
         session.execute(
             sa.delete(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number >= record.added_from)
         )

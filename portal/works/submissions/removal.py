@@ -25,6 +25,7 @@ from portal.works.dto import SubmissionView
 from portal.works.fields.validation import WorkColumns, apply_default_consent
 from portal.works.fields.work import WorkRow
 from portal.works.lists import totals
+from portal.works.lists.dropped_restrictions import save_restrictions
 from portal.works.lists.service import lock_works_list
 from portal.works.matching.diff import match_list_versions
 from portal.works.models import DraftWork, Submission, WorksList
@@ -77,6 +78,7 @@ def _delete_from_draft(
         for number, title, index in zip(numbers, draft.fields["title"], matches, strict=True)
         if index is not None and index + 1 in removed and title == submitted.fields["title"][index]
     ]
+    save_restrictions(session, row.id, is_among(DraftWork.number, deleted))
     session.execute(
         sa.delete(DraftWork).where(DraftWork.list_id == row.id, is_among(DraftWork.number, deleted))
     )
