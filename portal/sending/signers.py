@@ -99,6 +99,7 @@ class ParsedSigners:
     """The signers that could be read, and the errors. ``text`` is the list in editable form.
 
     ``rows`` holds every data row as it was read, including those with errors. Missing cells are empty.
+    ``marked`` holds the rows that were skipped as hidden or crossed out.
     """
 
     signers: tuple[Signer, ...] = ()
@@ -106,6 +107,7 @@ class ParsedSigners:
     report: ImportReport = field(default_factory=ImportReport)
     text: str = ""
     rows: tuple[Signer, ...] = ()
+    marked: tuple[Signer, ...] = ()
 
     @property
     def needs_preview(self) -> bool:
@@ -151,7 +153,8 @@ def read_signer_table(
         *report_mixed_statuses(table.rows if has_preview else ()),
     )
     report = replace(report, notices=(*report.notices, *notices))
-    return ParsedSigners(tuple(signers), tuple(errors), report, table.text, rows)
+    marked = tuple(_iter_signers(choose_address(row)[0] for row in table.marked))
+    return ParsedSigners(tuple(signers), tuple(errors), report, table.text, rows, marked)
 
 
 def _choose_addresses(table: ContactTable) -> ContactTable:

@@ -45,6 +45,7 @@ class ContactTable:
     ``problems`` concern the whole list, which then has no rows. ``text`` is a file's content for editing.
     ``partial_rows`` holds what could be read of a list that lacks a required column.
     ``repaired`` is the table after its rows were repaired, for a caller that reads further columns.
+    ``marked`` holds the rows that were skipped as hidden or crossed out.
     """
 
     rows: tuple[ContactRow, ...]
@@ -53,6 +54,7 @@ class ContactTable:
     text: str
     partial_rows: tuple[ContactRow, ...] = ()
     repaired: Table | None = None
+    marked: tuple[ContactRow, ...] = ()
 
 
 def count_failures(report: ImportReport, failed: int) -> ImportReport:
@@ -117,7 +119,9 @@ def read_contacts(source: bytes | str, schema: TableSchema, choices: ImportChoic
         )
     check_length = (bool(table.grid.lengths) or not has_header) and not any(report.fields[width:])
     too_long = {line for line, row in numbered_rows if check_length and any(map(str.strip, row[width:]))}
-    return ContactTable(read_rows(mapped, too_long, has_header=has_header), (), report, text, (), repaired)
+    people = read_rows(mapped, too_long, has_header=has_header)
+    marked = read_rows(mapped.marked, (), has_header=has_header) if mapped.marked else ()
+    return ContactTable(people, (), report, text, (), repaired, marked)
 
 
 def _open(source: bytes | str, schema: TableSchema, choices: ImportChoices) -> tuple[Table, frozenset[int]]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import pairwise
+from itertools import filterfalse, pairwise, product
 from typing import Final, TypeVar
 
 from portal.core.i18n.messages import msg
@@ -22,6 +22,7 @@ from portal.lib.tables.report import CellIssue, ImportReport
 from portal.lib.tables.row_selection import RowSelection
 from portal.lib.tables.saved_choices import find_saved_columns
 from portal.lib.tables.schema import TableSchema
+from portal.lib.tables.values.text import is_ditto
 
 __all__ = ["MappedTable", "ReadError", "map_table", "open_source"]
 
@@ -49,6 +50,7 @@ class MappedTable:
     ``cells`` holds the texts by field key, column-wise, and ``lines`` each row's line in the file.
     ``row_errors`` is keyed by row index, and ``links`` by row index and field key. ``missing`` lists the
     required groups that have no column. ``layout`` is the report before any value has been parsed.
+    ``marked`` holds any rows that were skipped as hidden or crossed out. What they match must stay as stored.
     """
 
     schema: TableSchema
@@ -58,6 +60,7 @@ class MappedTable:
     links: Mapping[tuple[int, str], str]
     missing: tuple[Sequence[str], ...]
     layout: ImportReport
+    marked: MappedTable | None = None
 
     def heading(self, key: str) -> str:
         """Return the headings of a field's columns as written in the file, or "" if it has none."""
@@ -131,17 +134,15 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
     selection = RowSelection(grid, blocks, matcher, choices.answers)
     if choices.header_row is None:
         selection.report_rows_above(header)
-    runs = _find_runs(blocks, selection)
+    grid = _fill_ditto_marks(grid, blocks, selection.marked)
+    runs = _find_runs(blocks, selection.reasons)
     lines = _join([grid.lines[rows] for _, rows in runs])
     if len(lines) > schema.max_rows:
         message = msg(
             "The file has more than %(most)s rows. Split it into smaller files.", most=schema.max_rows
         )
         raise TooManyRowsError(message, line=lines[schema.max_rows])
-    keys = dict.fromkeys(key for block in blocks for key in block.fields if key)
-    cells = {
-        key: _join([_slice_field(matcher, grid, block, key, rows) for block, rows in runs]) for key in keys
-    }
+    cells = _slice_cells(matcher, grid, blocks, runs)
     layout = ImportReport(
         file=table.how,
         sheets=table.sheets,
@@ -164,14 +165,21 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
         ),
         questions=(*selection.questions, *_list_column_questions(columns, blocks)),
     )
+    missing = tuple(group for group in schema.required if set(group).isdisjoint(columns.fields))
+    marked = None
+    if selection.marked:
+        marked_runs = _find_runs(blocks, set(range(len(grid.lines))) - selection.marked)
+        marked = MappedTable(
+            schema,
+            _slice_cells(matcher, grid, blocks, marked_runs),
+            [grid.lines[index] for index in sorted(selection.marked)],
+            {},
+            _map_links(grid, marked_runs),
+            missing,
+            layout,
+        )
     return MappedTable(
-        schema,
-        cells,
-        lines,
-        _find_long_rows(grid, runs),
-        _map_links(grid, runs),
-        tuple(group for group in schema.required if set(group).isdisjoint(columns.fields)),
-        layout,
+        schema, cells, lines, _find_long_rows(grid, runs), _map_links(grid, runs), missing, layout, marked
     )
 
 
@@ -285,10 +293,23 @@ def _report_hidden_columns(grid: Grid, header: int, fields: Sequence[str | None]
     return [Notice("hidden-columns", message)]
 
 
-def _find_runs(blocks: Sequence[Block], selection: RowSelection) -> list[tuple[Block, slice]]:
+def _fill_ditto_marks(grid: Grid, blocks: Sequence[Block], marked: set[int]) -> Grid:
+    """Write out the ditto marks that would repeat another row once the *marked* rows are set apart."""
+    if not marked:
+        return grid
+    columns = tuple(list(column) for column in grid.columns)
+    for block, column in product(blocks, columns):
+        for index in block.rows:
+            if (index in marked) != (index - 1 in marked) and is_ditto(column[index]):
+                above = (column[other] for other in reversed(range(block.rows.start, index)))
+                column[index] = next(filterfalse(is_ditto, above), "") or column[index]
+    return replace(grid, columns=columns)
+
+
+def _find_runs(blocks: Sequence[Block], omitted: Iterable[int]) -> list[tuple[Block, slice]]:
     """Return the runs of consecutive data rows, so that columns can be copied by slicing."""
     runs = []
-    skipped = sorted(selection.reasons, reverse=True)
+    skipped = sorted(omitted, reverse=True)
     for block in blocks:
         start = block.rows.start
         while skipped and skipped[-1] < block.rows.stop:
@@ -299,6 +320,15 @@ def _find_runs(blocks: Sequence[Block], selection: RowSelection) -> list[tuple[B
         if start < block.rows.stop:
             runs.append((block, slice(start, block.rows.stop)))
     return runs
+
+
+def _slice_cells(
+    matcher: HeadingMatcher, grid: Grid, blocks: Sequence[Block], runs: Sequence[tuple[Block, slice]]
+) -> dict[str, Sequence[str]]:
+    keys = dict.fromkeys(key for block in blocks for key in block.fields if key)
+    return {
+        key: _join([_slice_field(matcher, grid, block, key, rows) for block, rows in runs]) for key in keys
+    }
 
 
 def _slice_field(matcher: HeadingMatcher, grid: Grid, block: Block, key: str, rows: slice) -> Sequence[str]:

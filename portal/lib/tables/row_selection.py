@@ -22,7 +22,10 @@ _MAX_TEXT_LENGTH: Final = 120
 
 
 class RowSelection:
-    """The rows to skip, with their reasons by grid index, and the notices and questions about them."""
+    """The rows to skip, with their reasons by grid index, and the notices and questions about them.
+
+    ``marked`` has the indexes of those that are skipped because they are hidden or crossed out.
+    """
 
     def __init__(
         self, grid: Grid, blocks: Sequence[Block], matcher: HeadingMatcher, answers: Mapping[str, str]
@@ -33,7 +36,9 @@ class RowSelection:
         self._grid, self._answers = grid, answers
         self._skip_headers(blocks)
         self._skip_non_data(blocks, matcher)
+        non_data = set(self.reasons)
         self._ask_about_marked_rows()
+        self.marked = self.reasons.keys() - non_data
 
     def list_skipped(self) -> tuple[SkippedRow, ...]:
         """Return the skipped rows in file order."""
