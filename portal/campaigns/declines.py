@@ -37,10 +37,11 @@ def is_hidden_from(
 
     One that has declined sees what has not changed since then, or since it was last asked to sign. What the
     public edition would omit is, after a decline or the first issue, only for the companies whose last
-    answer is a signature and those that are now being asked to sign it.
+    answer is a signature and those that are now being asked to sign it. Being dropped counts as a
+    decline here.
     """
     ids = tuple(member_ids)
-    declined_at = _find_decline_time(session, campaign_id, ids)
+    declined_at = _find_decline_time(session, campaign_id, ids) or _find_drop_time(session, campaign_id, ids)
     if is_public and declined_at is None:
         return False
     rounds = _list_rounds(session, campaign_id, ids)
@@ -93,6 +94,25 @@ def _find_decline_time(session: Session, campaign_id: str, member_ids: tuple[str
     answers = (row for row in _list_answers(session, campaign_id, member_ids) if row.decision != "withdraw")
     last = next(answers, None)
     return last.at if last and last.decision == "decline" else None
+
+
+def _find_drop_time(session: Session, campaign_id: str, member_ids: tuple[str, ...]) -> datetime | None:
+    """Return when the company was dropped, unless it was asked since or is on an issued letter's roll."""
+    times = [
+        datetime.fromisoformat(row.dropped[member_id])
+        for row in _list_drops(session, campaign_id)
+        for member_id in member_ids
+        if member_id in (row.dropped or ())
+    ]
+    if not times:
+        return None
+    asked = (row for row in _list_rounds(session, campaign_id, member_ids) if row.is_on_roll)
+    return None if any(row.frozen_at or row.opened_at > max(times) for row in asked) else max(times)
+
+
+@db.batched_query("campaign_id")
+def _list_drops() -> sa.Select[Any]:
+    return sa.select(LETTERS.c.campaign_id, LETTERS.c.dropped)
 
 
 @db.batched_query("campaign_id")

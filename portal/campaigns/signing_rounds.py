@@ -23,6 +23,7 @@ LETTERS: Final = sa.table(
     sa.column("campaign_id", Id),
     sa.column("number"),
     sa.column("supplements", Json),
+    sa.column("dropped", Json),
     sa.column("abandoned_at", Instant),
 )
 ROUNDS: Final = sa.table(

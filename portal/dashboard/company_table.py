@@ -259,6 +259,14 @@ def _order_by_answer(session: Session, act: Actor, status: CampaignStatus) -> tu
 
 
 def _get_omitted_ids(session: Session, status: CampaignStatus) -> set[str]:
+    dropped = set(status.letter.dropped if status.letter else ())
+    if dropped and status.round:  # An earlier round still lists them.
+        dropped -= {line.member_id for line in get_roll(session, status.round.id)}
+    return dropped | _get_other_letters_ids(session, status)
+
+
+def _get_other_letters_ids(session: Session, status: CampaignStatus) -> set[str]:
+    """Return the members that belong only to the table of the original letter, or of a supplement."""
     if status.letter and status.letter.supplements:
         if status.round is None:
             return set(status.letter.supplements.signed)

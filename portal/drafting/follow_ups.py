@@ -34,7 +34,7 @@ def create_supplement_letter(
         else {"title": dict(text.subject)}
     )
     new_letter = service.add_letter(
-        session, act, original.campaign_id, brief, text, origins={}, supplements=of
+        session, act, original.campaign_id, brief, text, origins={}, supplements=of, original=original
     )
     note = msg("Supplement to %(reference)s", reference=of.reference)
     notes = " / ".join(note.render(language) for language in text.languages)

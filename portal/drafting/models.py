@@ -94,6 +94,12 @@ class Letter(Base):
         comment="the uploaded PDF that is the working copy; null: a typed letter",
         info=PERMANENT_FILES,
     )
+    unticked: Mapped[Any | None] = mapped_column(
+        Json, comment="IDs of the members that will be dropped when the letter is next sent"
+    )
+    dropped: Mapped[Any | None] = mapped_column(
+        Json, comment="by member ID, when the letter was first sent without it (RFC 3339)"
+    )
 
     __table_args__ = (sa.UniqueConstraint("campaign_id", "number"),)
 

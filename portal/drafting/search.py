@@ -56,6 +56,7 @@ def list_letter_titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
             subject,
             Letter.created_at,
             Letter.supplements,
+            Letter.dropped,
         )
         .outerjoin(newest, newest.c.letter_id == Letter.id)
         .outerjoin(Revision, sa.and_(Revision.letter_id == Letter.id, Revision.number == newest.c.number))
@@ -64,7 +65,7 @@ def list_letter_titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
     if not act.is_staff:
         joined_ids = campaigns.get_joined_campaign_ids(session, act.member_id or "")
         query = query.where(Letter.campaign_id.in_(joined_ids), Revision.number.is_not(None))
-    rows = session.execute(query).all()
+    rows = [row[:-1] for row in session.execute(query) if act.member_id not in (row.dropped or ())]
     return tuple(
         LetterTitle(
             letter_id,

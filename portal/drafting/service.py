@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, replace
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import asdict, dataclass, field, replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -79,6 +79,8 @@ class LetterView:
     ``origins`` maps each ``section/block`` of the first draft to its clause id, or to "" for custom text.
     ``pdf_file`` is set if the working copy is a finished PDF. The working text then holds only the subject.
     ``is_issued`` is true once the letter has a reference number that is not void.
+    ``unticked`` holds the members that staff took off Signers. When the letter is next sent they move to
+    ``dropped``, which has the time of that in RFC 3339.
     """
 
     id: str
@@ -95,6 +97,8 @@ class LetterView:
     import_report: Mapping[str, Any] | None = None
     pdf_file: str | None = None
     is_issued: bool = False
+    unticked: frozenset[str] = frozenset()
+    dropped: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def is_editable(self) -> bool:
@@ -156,8 +160,14 @@ def add_letter(
     *,
     origins: Mapping[str, str],
     supplements: SupplementedLetter | None = None,
+    original: LetterView | None = None,
 ) -> LetterView:
-    """Add a letter with *document* as its working copy. Internal to drafting; no access check."""
+    """Add a letter with *document* as its working copy. Internal to drafting; no access check.
+
+    It starts without the companies that were dropped from the *original*, or else the case's last letter.
+    """
+    earlier = (row for row in _select_campaign_letters(session, campaign_id) if not row.supplements)
+    source = original or next(earlier, None)
     number = session.scalar(sa.select(sa.func.max(Letter.number)).where(Letter.campaign_id == campaign_id))
     letter = Letter(
         id=new_id(),
@@ -169,6 +179,7 @@ def add_letter(
         origins=dict(origins),
         pdf_file=document.pdf.file if document.pdf else None,
         supplements=asdict(supplements) if supplements else None,
+        dropped=dict(source.dropped) if source and source.dropped else None,
         created_at=act.at,
         created_by=act.person_id,
     )
@@ -209,11 +220,13 @@ def list_letters(session: Session, act: Actor, *, campaign_id: str) -> tuple[Let
 def may_read_letter(session: Session, act: Actor, letter: LetterView, *, or_invited: bool = False) -> bool:
     """Return True for staff, or if the letter has a revision and the actor's member has joined its campaign.
 
-    A company that declined cannot read a follow-up, unless staff asked it about that letter.
+    A company that declined cannot read a follow-up, unless staff asked it about that letter. One that was
+    dropped has only the page of what it was last sent.
     With *or_invited*, an unanswered invitation counts as having joined.
     """
     return act.is_staff or (
         letter.latest is not None
+        and act.member_id not in letter.dropped
         and campaigns.has_joined(session, letter.campaign_id, act.member_id, or_invited=or_invited)
         and act.member_id not in list_excluded_members(session, letter.campaign_id, letter.number)
     )
@@ -254,6 +267,15 @@ def mark_letter_abandoned(session: Session, act: Actor, *, letter_id: str) -> No
     if row.abandoned_at is None:
         row.abandoned_at = act.at
         log.append(session, act, "drafting:letter:abandoned", letter_id, {})
+
+
+def store_omissions(
+    session: Session, letter_id: str, *, unticked: Collection[str], dropped: Mapping[str, str]
+) -> None:
+    """Replace `LetterView.unticked` and `LetterView.dropped`. The caller checks access and takes the lock."""
+    row = session.get_one(Letter, letter_id)
+    row.unticked, row.dropped = sorted(unticked) or None, dict(dropped) or None
+    session.flush()
 
 
 def lock_letter_campaign(session: Session, letter_id: str) -> None:
@@ -443,6 +465,8 @@ def _to_letter_view(session: Session, row: Letter) -> LetterView:
         revisions=_load_summaries(session, row.id),
         supplements=_load_supplemented(session, row.supplements) if row.supplements else None,
         is_issued=any(revision.is_issued for revision in _select_summaries(session, row.id)),
+        unticked=frozenset(row.unticked or ()),
+        dropped=row.dropped or {},
     )
 
 

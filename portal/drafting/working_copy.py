@@ -230,7 +230,9 @@ def publish_revision(
             subject=document.subject,
             note=note,
             letter_id=letter_id if notify_signers else None,
-            excluded_ids=list_excluded_members(session, view.campaign_id, view.number).union(skipped_ids),
+            excluded_ids=list_excluded_members(session, view.campaign_id, view.number).union(
+                skipped_ids, view.dropped
+            ),
         )
     return revision
 

@@ -106,6 +106,7 @@ EMAILS: Final[Mapping[str, _Email]] = {
     "signoffs/lapsed_staff": _Email(
         msg("Not enough signatures (notice to staff)"), needs_account=True, once_per_round=True
     ),
+    "signoffs/dropped": _Email(msg("Company no longer asked"), is_copied=True),
     "signoffs/discarded": _Email(msg("Draft discarded"), is_copied=True),
     "signoffs/cancelled": _Email(msg("Signing cancelled"), once_per_round=True, is_copied=True),
     "signoffs/countersign": _Email(msg("Countersignature request"), needs_account=True, once_per_round=True),

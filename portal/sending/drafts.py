@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -112,9 +112,12 @@ def copy_letter(
     )
 
 
-def save_signers(session: Session, act: Actor, *, letter_id: str, signers: Sequence[Signer]) -> str:
+def save_signers(
+    session: Session, act: Actor, *, letter_id: str, signers: Sequence[Signer], unticked: Collection[str] = ()
+) -> str:
     """Replace the letter's list of signers, and return the letter's id. Nobody is contacted.
 
+    The members in *unticked* will be dropped when the letter is next sent.
     The signers of an issued letter go to its supplement, whose id is returned. Raises `ValidationError`.
     """
     require_permission(act, Permission.round_open)
@@ -127,6 +130,7 @@ def save_signers(session: Session, act: Actor, *, letter_id: str, signers: Seque
     store_signers(
         session, letter_id, signers, [match.member.id if match.member else None for match in matches]
     )
+    drafting.store_omissions(session, letter_id, unticked=unticked, dropped=letter.dropped)
     return letter_id
 
 
@@ -179,9 +183,10 @@ def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signe
     if not entry_ids and letter.number > 1:
         entry_ids = _map_continuing_entries(session, letter)
     signers = look_up_signers(session, letter_id, [*entry_ids.values()])
+    omitted = {*list_former_ids(session), *letter.unticked, *letter.dropped}
     return tuple(
         replace(signer, company=member.names.get(member.language, ""), member_id=member.member_id)
-        for member in members.roll_members(session, sorted(entry_ids.keys() - list_former_ids(session)))
+        for member in members.roll_members(session, sorted(entry_ids.keys() - omitted))
         if (signer := signers[entry_ids[member.member_id]]).email
     )
 

@@ -12,6 +12,7 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
+from portal.core.errors import ValidationError
 from portal.core.i18n.dates import get_babel_locale
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg, msg_plural, multilingual_message
 from portal.core.permissions import Permission
@@ -41,7 +42,6 @@ from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.rounds.roll import (
     Rule,
     build_reachable_roll,
-    build_roll_lines,
     collect_readiness_facts,
     digest_roll,
     parse_rule_for_roll,
@@ -58,8 +58,8 @@ from portal.works.service import get_latest_submissions
 class Review:
     """The text, signers and cover data that would be sent.
 
-    ``lines`` is the roll: the signers' companies, new ones under `Match.key`, and the other participants
-    that have someone to notify. ``open_round`` is the vote that is running on the letter, if any.
+    ``lines`` is the roll: the signers' companies, new ones under `Match.key`, and the others of
+    `build_reachable_roll`. ``open_round`` is the vote that is running on the letter, if any.
     """
 
     letter: drafting.LetterView
@@ -147,11 +147,7 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
     member_ids = [match.key for match in matches if match.member]
     country = members.get_default_country(session)
     lines = (
-        *(
-            build_roll_lines(session, letter.campaign_id, sorted(member_ids))
-            if letter.supplements and matches
-            else build_reachable_roll(session, letter, member_ids)
-        ),
+        *build_reachable_roll(session, letter, member_ids),
         *(_build_new_line(match, country) for match in matches if match.member is None),
     )
     readings = {match.key: match.reading for match in matches}
@@ -168,6 +164,17 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
         _list_asked(session, open_round) if open_round and letter.supplements else frozenset(),
         describe_current_list(session, campaigns.load_campaign(session, letter.campaign_id)),
     )
+
+
+def is_roll_fixed(session: Session, act: Actor, *, letter_id: str) -> bool:
+    """Return True if the letter has a round that sending it now would not replace."""
+    if not any(view.leads_to_letter for view in list_letter_rounds(session, letter_id)):
+        return False
+    try:
+        review = build_review(session, act, letter_id=letter_id, signers=())
+    except ValidationError:  # The text is being changed.
+        return False
+    return not (review.open_round and (review.is_changed or review.changed_details))
 
 
 def needs_note(session: Session, letter_id: str) -> bool:

@@ -48,6 +48,7 @@ from portal.signoffs.quorum.evaluation import bind_members, parse_rule
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.requests.signer_fields import get_signer_fields
+from portal.signoffs.rounds.dropping import drop_unticked
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.rounds.roll import Rule
 
@@ -129,8 +130,8 @@ def send_for_signature(
 
     Unknown companies become members, even if they resemble one (see `Match.similar`).
 
-    The roll is the signers' companies and every other participant that has someone
-    to notify. A vote on an earlier revision is cancelled. Repeating the call returns the same round.
+    The roll is that of `build_reachable_roll`.
+    A vote on an earlier revision is cancelled. Repeating the call returns the same round.
     A supplement asks only the signers' companies. If it has an open round, they join that on its terms.
 
     *rule* names members by `Match.key`. *note* says what changed, and is required once anyone has answered.
@@ -269,6 +270,7 @@ def circulate_letter(
         require_permission(act, Permission.invitation_send, about=about)
     member_ids = get_or_create_members(session, act, review.matches)
     set_options(session, act, review, letter_options, order_rule, bind_issuers(review, issuers, member_ids))
+    drop_unticked(session, act, review.letter, member_ids.values())
     campaign_id, languages = review.letter.campaign_id, review.document.languages
     if requests.needs_step_up(session, campaign_id):
         circulate_to_accounts(session, act, review, list(member_ids.values()), note=note, message=message)

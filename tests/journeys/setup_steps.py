@@ -6,6 +6,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 from portal import db
+from portal.campaigns.service import list_participants
 from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
@@ -111,13 +112,14 @@ def publish_first_draft(staff: Actor, campaign_id: str) -> drafting.RevisionView
 def open_vote(staff: Actor, revision: drafting.RevisionView) -> signoffs.RoundView:
     """Open a round that needs two thirds of the members and ends in eight days."""
     rule = {"kind": "share", "at_least": "2/3", "of": "roll", "by": "members"}
+    campaign_id = db.fetch(drafting.load_letter, revision.letter_id).campaign_id
     return db.run(
         signoffs.open_round,
         _now(staff),
         letter_id=revision.letter_id,
         rule=evaluation.parse_rule(rule),
         deadline=datetime.now(UTC) + timedelta(days=8),
-        include_invited=True,
+        also=[one.member_id for one in db.fetch(list_participants, campaign_id)],
     )
 
 

@@ -122,7 +122,8 @@ class _CompanyTable:
             ids: dict[str, Any] = {"letter_id": letter_id, "member_id": row.line.member_id}
             if self.can_send_link(row):
                 urls["send"] = build_url("signoffs.send_link", **ids)
-            if row.line.on_roll or any(signer.has_link for signer in row.contact.signers[:1]):
+            has_link = any(signer.has_link for signer in row.contact.signers[:1])
+            if row.line.on_roll or (has_link and not self.status.round):
                 urls["change"] = build_url("signoffs.request_signer", **ids, back=self.return_url)
             urls["record"] = self._build_record_url(row)
         if approval := self._find_removable_approval(row):

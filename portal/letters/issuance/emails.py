@@ -8,6 +8,7 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.core.permissions import POLICY, Permission
+from portal.drafting.service import load_letter
 from portal.letters.dto import EditionView
 from portal.letters.file_names import build_file_name
 from portal.letters.models import Edition, Issue, IssueState
@@ -91,4 +92,7 @@ def _list_last_approvers(session: Session, issue: Issue) -> set[str]:
     """Return the members whose last answer to any text was to sign, unless it awaits the next supplement."""
     view = get_round_unchecked(session, issue.round_id)
     approved = {key for key, answer in tally.get_latest_answers(session, view.id).items() if answer.approves}
-    return {*approved, *find_earlier_signatures(session, view)}.difference(get_deferrals(session, view.id))
+    earlier = set(find_earlier_signatures(session, view)).difference(
+        load_letter(session, view.letter_id).dropped
+    )
+    return (approved | earlier).difference(get_deferrals(session, view.id))

@@ -29,6 +29,7 @@ from portal.signoffs.quorum.evaluation import ConditionResult
 from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.receipts import labels
 from portal.signoffs.rounds.deferral import get_deferrals
+from portal.signoffs.rounds.earlier_signers import list_dropped_companies
 from portal.signoffs.rounds.frame import get_assurance, has_schedule
 from portal.signoffs.supporters import Supporter
 from portal.signoffs.voiding.service import list_voided_approvals
@@ -78,6 +79,7 @@ def build_vote_summary(
         "territories": _summarize_territories(session, frozen) if has_schedule(frozen.frame) else None,
         **_summarize_history(session, act, frozen.campaign_id, languages),
         **_summarize_procedure(session, frozen),
+        **_summarize_dropped(session, frozen, wordings),
         **_summarize_extensions(session, frozen.round_id),
         **_summarize_voided(session, frozen.round_id, wordings),
     }
@@ -91,6 +93,17 @@ def _summarize_deferred(session: Session, round_id: str, languages: Sequence[str
     ]
     answers = tally.get_latest_answers_for(session, round_id, get_deferrals(session, round_id))
     return {key: {"digest": signoff.digest, "evidence": evidence} for key, signoff in answers.items()}
+
+
+def _summarize_dropped(
+    session: Session, frozen: IssuanceSnapshot, languages: Sequence[str]
+) -> dict[str, Any]:
+    """Return the companies ``dropped`` since an earlier round, if any: ``names`` and last ``answer``."""
+    dropped = [
+        {"names": dict(company.names), "answer": company.answer.render_by_language(languages)}
+        for company in list_dropped_companies(session, frozen.letter_id, frozen.roll)
+    ]
+    return {"dropped": dropped} if dropped else {}
 
 
 def _summarize_extensions(session: Session, round_id: str) -> dict[str, Any]:

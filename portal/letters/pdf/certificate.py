@@ -241,6 +241,9 @@ def _describe_procedure(letter: LayoutContext) -> Iterator[tuple[str, str]]:
             "added_late",
             f"{_join_texts(member['names'], ' / ')}\n{_format_time(letter, member['at'])}",
         )
+    for member in summary.get("dropped", ()):
+        answer = _label(letter, "last_answer", answer=letter.get_localized(member["answer"], language))
+        yield "dropped", f"{_join_texts(member['names'], ' / ')}\n{answer}"
     for change in summary.get("extensions", ()):
         kind = "shortened" if change["later"] < change["earlier"] else "extended"
         times = {name: _format_time(letter, at) for name, at in change.items()}

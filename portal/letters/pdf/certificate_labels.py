@@ -54,6 +54,8 @@ _LABELS: Final[Mapping[str, tuple[str, str]]] = {
     "addressee": ("Recipient", "宛先"),
     "deadline": ("Signing deadline", "回答期限"),
     "added_late": ("Added after signing opened", "署名受付の開始後に追加"),
+    "dropped": ("Dropped since an earlier round", "以前の署名受付の後に除外"),
+    "last_answer": ("Last answer: {answer}", "最後の回答：{answer}"),
     "amended": ("Corrected during signing", "署名受付中の修正"),
     "amended_value": (
         "{at}\nPrevious text hash: {before}\nMembers could object until {until}",

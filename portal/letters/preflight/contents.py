@@ -22,6 +22,7 @@ from portal.letters.record.schema import Consent, EditionKind, ScheduledWork
 from portal.signoffs.dto import IssuanceSnapshot, RollLine
 from portal.signoffs.quorum.evaluation import Tally, VoteChoice
 from portal.signoffs.rounds.deferral import get_deferrals
+from portal.signoffs.rounds.earlier_signers import DroppedCompany, list_dropped_companies
 from portal.signoffs.rounds.outstanding import list_withdrawn_ids
 from portal.signoffs.rounds.queries import get_roll_line, get_round_row
 from portal.signoffs.schedule.missing_titles import find_missing_titles
@@ -85,6 +86,7 @@ class LetterContents:
     """The exhibits, each with ``is_printed`` and ``is_public``, before the officer decides on passages."""
     withdrawn: int = 0
     """The members that withdrew their signature, which ``tally`` counts as unanswered."""
+    dropped: Sequence[DroppedCompany] = field(default=(), compare=False)
 
 
 def count_contents(
@@ -111,6 +113,7 @@ def count_contents(
         deferred=tuple(get_roll_line(session, frozen.round_id, member_id) for member_id in deferred_ids),
         editions_differ=editions_differ(record, listed),
         exhibits=_list_exhibits(record, listed),
+        dropped=list_dropped_companies(session, frozen.letter_id, frozen.roll),
         withdrawn=len(list_withdrawn_ids(session, frozen.round_id)),
     )
 

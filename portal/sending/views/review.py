@@ -63,6 +63,9 @@ from portal.signoffs.quorum import builder
 from portal.signoffs.quorum.evaluation import describe_quorum_rule, parse_rule
 from portal.signoffs.quorum.rules import NO_MINIMUM, RULE_PRESETS
 from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.earlier_signers import list_dropped_companies
+from portal.signoffs.rounds.frame import takes_supporters
+from portal.signoffs.rounds.opening import list_returning_supporters
 from portal.signoffs.sign_on import links
 from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields
 from portal.web.access import route
@@ -477,6 +480,8 @@ def _describe_letter(act: Actor, letter_review: service.Review) -> dict[str, Any
 def _describe_signers(act: Actor, letter_review: service.Review) -> dict[str, Any]:
     """Return the template's values for the people who will be asked or copied."""
     member_ids = set(db.read(list_member_ids, act, language=act.language))
+    letter = letter_review.letter
+    is_new_round = not (letter.supplements and letter_review.open_round)
     return {
         "unasked": len(member_ids - {line.member_id for line in letter_review.lines}),
         "renamed": [
@@ -488,6 +493,10 @@ def _describe_signers(act: Actor, letter_review: service.Review) -> dict[str, An
         "colleagues": db.fetch(list_copied_names, letter_review),
         "offers_copies": _offers_copies(letter_review),
         "kept_copied": db.fetch(list_kept_names, letter_review),
+        "dropped": db.fetch(list_dropped_companies, letter.id, letter_review.lines) if is_new_round else (),
+        "supporters": db.fetch(list_returning_supporters, letter.id)
+        if is_new_round and takes_supporters(letter_review.frame)
+        else (),
     }
 
 

@@ -16,6 +16,7 @@ from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
 from portal.drafting.discussion import comments
+from portal.drafting.sent_drafts import map_last_drafts
 from portal.drafting.text.alignment import PassageLocation
 from portal.drafting.visibility import Audience
 from portal.members import service as members
@@ -97,6 +98,8 @@ def _may_open(session: Session, act: Actor, stage: Stage) -> bool:
     if stage.round or act.grant or act.has_left:
         return bool(stage.round) or not act.has_left
     letter = drafting.load_letter(session, stage.letter_id)
+    if act.member_id in letter.dropped:
+        return act.member_id in map_last_drafts(session, letter.id)
     is_circulating = stage.takes_comments and not letter.supplements
     return drafting.may_read_letter(session, act, letter, or_invited=is_circulating)
 
@@ -254,7 +257,8 @@ def get_own_page(session: Session, act: Actor, *, letter_id: str) -> DraftPage:
         since=get_unseen_changes(
             session, act, stage, member_id, find_last_approved_revision(session, letter_id, member_id)
         ),
-        has_joined=campaigns.has_joined(session, stage.campaign_id, member_id),
+        has_joined=campaigns.has_joined(session, stage.campaign_id, member_id)
+        and member_id not in drafting.load_letter(session, letter_id).dropped,
         submission=submission if submission and submission.state != "returned" else None,
     )
 

@@ -53,6 +53,7 @@ from portal.signoffs.requests.stage import (
     build_draft_stage,
     build_round_stage,
     lock_stage,
+    require_still_asked,
 )
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
 
@@ -108,9 +109,11 @@ def request_signature(
     Unless *future_letters* is false, a new signer also becomes the company's. See `retire_signer` for
     *account_choice*.
 
-    Raises `ValidationError` for an invalid name or address, and `Conflict` if a signer acts too late.
+    Raises `ValidationError` for an invalid name or address, and `Conflict` if a signer acts too late or the
+    letter was sent again without the member.
     """
     stage = _lock_member(session, act, round_id, letter_id, member_id)
+    require_still_asked(session, stage, member_id)
     invitee = signers.Invitee(member_id, name, email, language or "", title)
     earlier = session.scalars(dispatch.select_in_case(session, stage.campaign_id, member_id)).all()
     mailing = Mailing(

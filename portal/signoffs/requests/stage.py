@@ -14,9 +14,10 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
-from portal.core.errors import NotFound
+from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting import service as drafting
+from portal.drafting.sent_drafts import map_last_drafts
 from portal.members.member_merge import get_company_id
 from portal.members.registry.membership import is_former_member
 from portal.signoffs import tally
@@ -82,8 +83,8 @@ def get_request_stage(session: Session, row: SignatureRequest) -> Stage:
 def get_stage(session: Session, letter_id: str, member_id: str) -> Stage:
     """Return the latest round with the member on its roll, unless a draft has been circulated since.
 
-    A supporter never sees a draft, and none is open to a company that has left. Raises `NotFound` if the
-    member has been shown neither. The caller must check access.
+    A supporter never sees a draft, and none is open to a company that has left. One that was dropped keeps
+    what it was last sent. Raises `NotFound` if the member has been shown neither. The caller checks access.
     """
     view = None
     if row := db.first_or_none(_query_latest_round(session, letter_id, member_id)):
@@ -93,6 +94,8 @@ def get_stage(session: Session, letter_id: str, member_id: str) -> Stage:
         if view.leads_to_letter:
             return build_round_stage(view)
     letter = drafting.load_letter(session, letter_id)
+    if member_id in letter.dropped:
+        return _build_last_stage(session, letter, member_id, view)
     if is_former_member(session, member_id):
         return (
             build_round_stage(view)
@@ -107,6 +110,34 @@ def get_stage(session: Session, letter_id: str, member_id: str) -> Stage:
     ):
         return build_round_stage(view)
     return build_draft_stage(session, letter)
+
+
+def _build_last_stage(
+    session: Session, letter: drafting.LetterView, member_id: str, view: RoundView | None
+) -> Stage:
+    """Return a dropped company's last round *view* or, closed to comments, a draft that it was sent since."""
+    draft_id = map_last_drafts(session, letter.id, after=view.revision_number if view else 0).get(member_id)
+    if view and not draft_id:
+        return build_round_stage(view)
+    stage = build_draft_stage(session, letter)
+    draft = drafting.load_revision(session, draft_id or letter.revisions[-1].id)
+    return replace(stage, revision_id=draft.id, subject=draft.document.subject, takes_comments=False)
+
+
+def is_left_behind(session: Session, stage: Stage, member_id: str) -> bool:
+    """Return True if the letter was sent again without the member whose *stage* this is."""
+    if member_id in drafting.load_letter(session, stage.letter_id).dropped:
+        return True
+    rounds = list_letter_rounds(session, stage.letter_id)
+    if stage.round:
+        return stage.round.id != rounds[0].id
+    return any(view.leads_to_letter for view in rounds)
+
+
+def require_still_asked(session: Session, stage: Stage, member_id: str) -> None:
+    """Raise `Conflict` if the member `is_left_behind`."""
+    if is_left_behind(session, stage, member_id):
+        raise Conflict(msg("The letter was sent again without this company, so it needs no signer."))
 
 
 def lock_stage(session: Session, letter_id: str, member_id: str) -> Stage:

@@ -15,6 +15,7 @@ from portal.members.member_merge import list_company_ids
 from portal.members.people.replacement import AccountChoice
 from portal.signoffs.requests import endings, overview, service
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest
+from portal.signoffs.requests.stage import get_request_stage, is_left_behind
 
 
 def find_other_cases(
@@ -32,6 +33,7 @@ def find_other_cases(
     views = [
         overview.get_signer(session, act, round_id=None, letter_id=row.letter_id, member_id=row.member_id)
         for row in session.scalars(query.order_by(SignatureRequest.id)).all()
+        if not is_left_behind(session, get_request_stage(session, row), row.member_id)
     ]
     return {
         view.stage.campaign_id: view for view in views if view.stage.campaign_id != signer.stage.campaign_id

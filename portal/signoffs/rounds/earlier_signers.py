@@ -2,17 +2,58 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import Final
+
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.drafting.service import load_letter
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AnswerValidity, list_amendments_since, map_repeats
 from portal.signoffs.corrections.models import Objection
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import APPROVALS, Decision, Round, Signoff
+from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.rounds.signed_names import get_signed_roll
+
+_ANSWER_LABELS: Final = {
+    Decision.approve: msg("Signed"),
+    Decision.approve_with_reservation: msg("Signed with a reservation"),
+    Decision.decline: msg("Declined"),
+    Decision.abstain: msg("Abstained"),
+    Decision.withdraw: msg("Withdrawn"),
+    None: msg("No answer"),
+}
+
+
+@dataclass(frozen=True)
+class DroppedCompany:
+    """A company that staff unticked after it was asked to sign, and the label of its last answer."""
+
+    names: Mapping[str, str]
+    answer: LazyMessage
+
+
+def list_dropped_companies(
+    session: Session, letter_id: str, roll: Iterable[RollLine]
+) -> list[DroppedCompany]:
+    """Return those that were on a roll of the letter and are not on this *roll*. The caller checks access."""
+    letter = load_letter(session, letter_id)
+    member_ids = {*letter.unticked, *letter.dropped} - {line.member_id for line in roll}
+    if not (rounds := list_letter_rounds(session, letter_id) if member_ids else ()):
+        return []
+    names = {line.member_id: line.names for view in reversed(rounds) for line in get_roll(session, view.id)}
+    decisions = {
+        row.member_id: row.decision for row in _query_decisions(session, letter_id, rounds[0].number)
+    }
+    return [
+        DroppedCompany(names[key], _ANSWER_LABELS[decisions.get(key)]) for key in names if key in member_ids
+    ]
 
 
 def list_earlier_signers(session: Session, act: Actor, *, view: RoundView) -> list[RollLine]:

@@ -48,7 +48,8 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.recipients import RequestedSigner
 from portal.signoffs.requests.stage import build_supporter_stage
 from portal.signoffs.rounds import frame, preflight, readiness
-from portal.signoffs.rounds.queries import build_round_view, get_roll, get_round_row
+from portal.signoffs.rounds.dropping import drop_unticked, readmit
+from portal.signoffs.rounds.queries import build_round_view, get_roll, get_round_row, list_letter_rounds
 from portal.signoffs.rounds.roll import (
     Rule,
     build_roll,
@@ -76,7 +77,6 @@ def open_round(
     visibility: Visibility = Visibility.nothing,
     officers_needed: int = 1,
     seal: readiness.SealFacts | None = None,
-    include_invited: bool = False,
     also: Collection[str] = (),
     notify: bool = True,
     accept_typed_signatories: bool = True,
@@ -87,10 +87,10 @@ def open_round(
 
     The roll, rule, revision, frame, works submissions and consent wording are frozen with their digests.
     The frozen rule also requires the approval of each joint issuer in the frame. The supporters of earlier
-    rounds are asked to sign again.
+    rounds are asked to sign again, and the companies that staff unticked are dropped.
 
     *rule* is anything that `parse_rule` accepts, with members named by id. *deadline* must be timezone-aware.
-    *seal* describes the sealing key, if the caller knows it. *include_invited* and *also* widen the roll (see
+    *seal* describes the sealing key, if the caller knows it. *also* widens the roll (see
     `build_roll`). Without *notify*, the caller emails the members. Without *accept_typed_signatories*,
     signatories typed into the text block the round. A caller that accepts them must show the warning, or have
     had it confirmed.
@@ -104,7 +104,7 @@ def open_round(
     require_permission(act, Permission.round_open)
     letter = _lock_letter_and_campaign(session, letter_id)
     lines = (
-        build_roll(session, letter, include_invited=include_invited, also=also)
+        build_roll(session, letter, also=also)
         if only is None
         else build_roll_lines(session, letter.campaign_id, sorted(only))
     )
@@ -114,6 +114,7 @@ def open_round(
     letter_frame = frame.build_frame(session, act, letter, lines)
     checks = _run_checks(session, act, letter, lines, parsed_rule, letter_frame, terms=terms, seal=seal)
     _require_ready(checks, accept_typed_signatories=accept_typed_signatories)
+    drop_unticked(session, act, letter, [line.member_id for line in lines])
     row = _insert_round(
         session, act, letter, lines=lines, rule=parsed_rule, letter_frame=letter_frame, terms=terms
     )
@@ -266,6 +267,7 @@ def add_to_roll(
     campaigns.invite_members(
         session, act, campaign_id=letter.campaign_id, member_ids=[member_id], notify=False
     )
+    readmit(session, letter, [member_id])
     line = replace(build_roll_lines(session, letter.campaign_id, [member_id])[0], added_at=act.at)
     lines = (*get_roll(session, round_id), line)
     session.add(RollEntry(round_id=round_id, **serialize_roll_line(line)))
@@ -367,6 +369,17 @@ def notify_dropped_supporters(
         for row in rows
     )
     email_company(session, act, template, messages)
+
+
+def list_returning_supporters(session: Session, letter_id: str) -> list[RollLine]:
+    """Return the supporters that a new round would ask again, if it takes any. The caller checks access."""
+    member_ids = _list_signed_supporters(session, letter_id)
+    lines = {
+        line.member_id: line
+        for view in reversed(list_letter_rounds(session, letter_id) if member_ids else ())
+        for line in get_signed_roll(session, view.id, supporters=True)
+    }
+    return [lines[member_id] for member_id in member_ids]
 
 
 def _list_signed_supporters(session: Session, letter_id: str) -> list[str]:

@@ -10,13 +10,14 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.campaigns.declines import list_excluded_members
+from portal.campaigns.declines import list_declined_members, list_excluded_members
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.readiness import service as readiness
+from portal.drafting.sent_drafts import map_last_drafts
 from portal.members import service as members
 from portal.members.invitations.officers import list_invited_officers
 from portal.members.registry.membership import list_former_ids
@@ -27,7 +28,7 @@ from portal.signoffs.quorum.evaluation import VoteChoice, bind_members, evaluate
 from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.rounds import frame, separation_of_duties
-from portal.signoffs.rounds.queries import find_carried_round
+from portal.signoffs.rounds.queries import find_carried_round, get_roll, list_letter_rounds
 from portal.signoffs.rounds.readiness import RollFacts, RoundReadinessFacts, SealFacts
 from portal.works import service as works
 
@@ -45,7 +46,8 @@ def build_roll(
 
     *include_invited* adds the members that have not answered their invitation. A supplement's roll excludes
     members that signed the original letter (invariant 1). A company that declined is on a follow-up's roll
-    only if staff ask it, through *also*. One that has left the association is on no new roll.
+    only if staff ask it, through *also*, and so is one that was unticked or dropped. One that has left the
+    association is on no new roll.
     """
     states = {"joined", "invited"} if include_invited else {"joined"}
     signed = set(letter.supplements.signed if letter.supplements else ())
@@ -55,6 +57,7 @@ def build_roll(
         if participant.state in states
     }
     participant_ids -= list_excluded_members(session, letter.campaign_id, letter.number)
+    participant_ids -= {*letter.unticked, *letter.dropped}
     member_ids = {*participant_ids, *also} - signed - list_former_ids(session)
     return build_roll_lines(session, letter.campaign_id, sorted(member_ids))
 
@@ -62,12 +65,36 @@ def build_roll(
 def build_reachable_roll(
     session: Session, letter: drafting.LetterView, listed_ids: Sequence[str] = ()
 ) -> tuple[RollLine, ...]:
-    """Return the listed members, and the other participants that have a user or a signer to notify."""
-    lines = build_roll(session, letter, include_invited=True, also=listed_ids)
-    others = {line.member_id for line in lines}.difference(listed_ids)
+    """Return the roll of a letter that is sent to the listed members.
+
+    It also has those that were last asked, and the other participants that have a user or a signer to
+    notify, unless staff unticked them. A supplement has no other participants.
+    """
+    staying = {*listed_ids, *(list_last_asked(session, letter) - letter.unticked)}
+    lines = build_roll(session, letter, include_invited=True, also=staying)
+    others = set() if letter.supplements else {line.member_id for line in lines} - staying
     seats = members.get_active_seats_by_member(session, others)
-    reachable = {*listed_ids, *seats, *list_letter_signers(session, letter.id, others)}
+    reachable = {*staying, *seats, *list_letter_signers(session, letter.id, others)}
     return tuple(line for line in lines if line.member_id in reachable)
+
+
+def list_last_asked(session: Session, letter: drafting.LetterView) -> set[str]:
+    """Return the participants on the letter's last roll, and those that were sent a draft since.
+
+    A supplement that is still running has none, because sending only adds to its roll. Nor does one ask a
+    company again that has declined.
+    """
+    last = next(iter(list_letter_rounds(session, letter.id)), None)
+    if letter.supplements and (last is None or last.leads_to_letter):
+        return set()
+    asked = set(map_last_drafts(session, letter.id, after=last.revision_number if last else 0))
+    asked.update(line.member_id for line in (get_roll(session, last.id) if last else ()))
+    if letter.supplements:
+        asked -= list_declined_members(session, letter.campaign_id)
+    participants = campaigns.list_participants(session, letter.campaign_id)
+    return asked.intersection(one.member_id for one in participants if one.state != "left") - {
+        *letter.dropped
+    }
 
 
 def build_roll_lines(session: Session, campaign_id: str, member_ids: Iterable[str]) -> tuple[RollLine, ...]:

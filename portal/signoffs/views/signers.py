@@ -26,7 +26,7 @@ from portal.members.people.replacement import find_signer_seat
 from portal.members.people.signers import find_company_signer
 from portal.signoffs.forms.future_letters import FutureLettersForm
 from portal.signoffs.requests import holders, overview, succession
-from portal.signoffs.requests.stage import Stage
+from portal.signoffs.requests.stage import Stage, require_still_asked
 from portal.signoffs.rounds import reminders
 from portal.signoffs.views.base import bp
 from portal.web.access import route
@@ -70,6 +70,7 @@ def request_signer(
     """Make another person the member's signer, revoking the earlier request."""
     act, form = current_actor(), SignerForm().bind_to(round_id or letter_id, member_id)
     signer = db.read(overview.get_signer, act, round_id=round_id, letter_id=letter_id, member_id=member_id)
+    db.fetch(require_still_asked, signer.stage, member_id)
     others = db.read(succession.find_other_cases, act, signer=signer)
     form.cases.choices = [(key, describe_case(other.stage, act.language)) for key, other in others.items()]
     company_id = db.fetch(get_company_id, member_id)

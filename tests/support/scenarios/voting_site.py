@@ -6,6 +6,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from portal import db
+from portal.campaigns.service import list_participants
 from portal.sending.review import build_review, check_review
 from portal.signoffs.service import RoundTerms, Visibility
 from tests.application.html_checks import ValidatingClient
@@ -68,5 +69,7 @@ def check_before_sending(scenario, rule="2/3", **terms):
 def open_vote(site, visibility="nothing", **options):
     """Open a round that ends in 20 days, and return its ID. See `SignoffScenario.open` for *options*."""
     deadline = datetime.now(UTC) + timedelta(days=20)
-    terms = {"deadline": deadline, "visibility": Visibility(visibility), "include_invited": True}
+    participants = db.fetch(list_participants, site.scenario.campaign_id)
+    invited_ids = [one.member_id for one in participants if one.state == "invited"]
+    terms = {"deadline": deadline, "visibility": Visibility(visibility), "also": invited_ids}
     return site.scenario.open(**terms, **options).id
