@@ -171,6 +171,14 @@ def test_removing_or_adding_a_translated_name_keeps_the_address(fill):
 
 
 @pytest.mark.variation
+def test_new_name_keeps_an_address_that_the_caller_repeats(fill):
+    campaign = fill("edit_campaign")
+    renamed = campaign.read()["addressee"] | {"names": {"en": "Rail Board", "ja": "鉄道委員会"}}
+    assert renamed["email"]
+    assert campaign.send({"addressee": renamed}).json["addressee"] == renamed
+
+
+@pytest.mark.variation
 def test_statement_stays_a_statement(fill):
     campaign = fill("edit_campaign")
     empty = {"names": {}, "office": {}, "person": {}, "address": {}, "email": "", "recipients": []}

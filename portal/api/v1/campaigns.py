@@ -247,7 +247,9 @@ def edit_campaign(
         fields = ("office", "person", "address", "email", *(() if after else ("recipients",)))
         body.addressee.require_given(fields, current.addressee.model_dump(), "addressee.")
     return _serialize_campaign(
-        campaigns.update_campaign(session, act, campaign_id=campaign_id, **entry.values())
+        campaigns.update_campaign(
+            session, act, campaign_id=campaign_id, is_email_confirmed=True, **entry.values()
+        )
     )
 
 
