@@ -149,7 +149,7 @@ def _read_and_stage(
     progress.step(2)
     comparison = db.read(uploads.compare_upload, act, **scope, result=result, told=progress)
     progress.step(3)
-    count = len(result.rows)
+    count = len(comparison.pairs.works)
     for first in range(0, count, uploads.STAGING_BATCH_SIZE):
         progress(first, count)
         db.run(

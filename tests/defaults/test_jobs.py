@@ -7,14 +7,16 @@ both. A job that only a person can do has no ``by_program``.
 
 import pytest
 
-from tests.defaults.jobs import api_defaults, editions
+from tests.defaults.jobs import api_defaults, editions, hidden_rows
 
 JOBS = [
     editions.SendWithCopy,
     editions.FollowUpPublicFiling,
     editions.NameAnotherRecipient,
     # The roll
-    # Imports
+    hidden_rows.UploadFilteredWorks,
+    hidden_rows.ImportFilteredMembers,
+    hidden_rows.ListFilteredSigners,
     # Names
     api_defaults.MissDeadline,
     api_defaults.SendTypedSignatories,

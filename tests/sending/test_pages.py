@@ -129,7 +129,7 @@ def test_signers_form_accepts_fields_for_maximum_number_of_signers(site, office)
 
 
 @pytest.mark.integration
-def test_signers_in_hidden_spreadsheet_rows_are_previewed_and_can_be_skipped(site, office):
+def test_signers_in_hidden_spreadsheet_rows_are_previewed_and_skipped(site, office):
     path, out = f"/drafts/{office.letter.id}/signers", io.BytesIO()
     with xlsxwriter.Workbook(out, {"in_memory": True}) as book:
         sheet = book.add_worksheet()
@@ -143,7 +143,6 @@ def test_signers_in_hidden_spreadsheet_rows_are_previewed_and_can_be_skipped(sit
         client, file = site.client(office.staff), (io.BytesIO(out.getvalue()), "a.xlsx")
         page = site.post(office.staff, path, 200, rows="", lines=lines, file=file).text
         assert "hidden or filtered out" in page
-        page = submit_signers(client, page, 200, **{"answer-0": "skip"}).text
         if added:
             page = submit_signers(client, page, 200, lines=added).text
         submit_signers(client, page, 303)

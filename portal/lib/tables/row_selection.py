@@ -123,13 +123,13 @@ class RowSelection:
                 lines=self._format_lines(hidden),
             )
             reasons = dict.fromkeys(hidden, msg("Hidden row"))
-            self._ask("hidden-rows", message, msg("Import the hidden rows?"), reasons, "include")
+            self._ask("hidden-rows", message, msg("Import the hidden rows?"), reasons, "skip")
         if struck:
             message = msg(
                 "These rows are crossed out in the sheet: %(lines)s.", lines=self._format_lines(struck)
             )
             reasons = dict.fromkeys(struck, msg("Crossed-out row"))
-            self._ask("struck-rows", message, msg("Import the crossed-out rows?"), reasons, "include")
+            self._ask("struck-rows", message, msg("Import the crossed-out rows?"), reasons, "skip")
 
     def _ask(
         self,

@@ -2,7 +2,8 @@
 
 A row matches a member by code, then by corporate number, then by LEI, and then by a name, unless they have
 different identifiers. Columns and members missing from the file are left unchanged: an import never deletes.
-Neither does an invalid cell or a placeholder replace a stored value.
+Neither does an invalid cell or a placeholder replace a stored value, and what a hidden or crossed-out row
+matches stays as stored.
 """
 
 from __future__ import annotations
@@ -26,15 +27,21 @@ from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.report import ImportReport
 from portal.members.dto import MemberView
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
-from portal.members.people.service import add_companies, replace_colleagues
+from portal.members.people.service import add_companies, get_contact, replace_colleagues
 from portal.members.people.signers import get_company_signers
 from portal.members.registry import service as registry
 from portal.members.registry import spreadsheet
 from portal.members.registry.cells import clean_cell
 from portal.members.registry.code_column import CodeChooser
 from portal.members.registry.columns import MEMBERS_SCHEMA
-from portal.members.registry.companies import IDENTIFIERS, SheetCompany, list_differing_identifiers
+from portal.members.registry.companies import (
+    CONTACT_FIELDS,
+    IDENTIFIERS,
+    SheetCompany,
+    list_differing_identifiers,
+)
 from portal.members.registry.export import get_member_cells
+from portal.members.registry.marked_rows import find_kept_people
 from portal.members.registry.name_index import NameIndex, has_name
 from portal.members.registry.review_people import update_person
 from portal.members.registry.saved_columns import get_saved_columns, save_columns
@@ -132,6 +139,30 @@ class Comparison:
             for key in IDENTIFIERS
             if (value := getattr(member, key))
         }
+        self.marked = self._match_marked_rows()
+
+    def _match_marked_rows(self) -> dict[str, list[MemberRow]]:
+        """Return the hidden and crossed-out rows by the id of each member that they may be about."""
+        by_address = {address_key(one.contact_email): [one] for one in self.members if one.contact_email}
+        marked: dict[str, list[MemberRow]] = {}
+        for row in self.parsed.marked:
+            hits = list(filter(None, (self.find_by_identifier(row), *self.find_by_name(row, ()))))
+            for member in hits or by_address.get(address_key(row.contact_email), []):
+                marked.setdefault(member.id, []).append(row)
+        return marked
+
+    def find_kept(self, company: SheetCompany, member: MemberView | None) -> set[str]:
+        """Return the address keys of the member's people who are only in hidden or crossed-out rows."""
+        if member is None or member.id not in self.marked:
+            return set()
+        stored = (get_contact(member), self.signers.get(member.id), *self.colleagues.get(member.id, ()))
+        return find_kept_people(filter(None, stored), self.marked[member.id], company)
+
+    def keeps_contact(self, company: SheetCompany, member: MemberView) -> bool:
+        """Return True if the contact or the signer is among `find_kept`, so that no row replaces them."""
+        signer = self.signers.get(member.id, CompanyPerson(""))
+        keys = map(address_key, (member.contact_email, signer.email))
+        return not self.find_kept(company, member).isdisjoint(keys)
 
     def find_by_identifier(self, row: MemberRow) -> MemberView | None:
         """Return the member that has the row's code, or else its corporate number or LEI."""
@@ -223,7 +254,8 @@ class Comparison:
                 *spreadsheet.report_missing_readings(line.row for line in lines),
             ),
         )
-        absent = tuple(one for one in self.members if one.id not in first_lines and one.left_at is None)
+        listed_ids = {*first_lines, *self.marked}
+        absent = tuple(one for one in self.members if one.id not in listed_ids and one.left_at is None)
         problems = (*parsed.problems, *(problem for errors in conflicts.values() for problem in errors))
         return ImportPlan(tuple(lines), absent, problems, parsed.ignored, report)
 
@@ -235,6 +267,10 @@ class Comparison:
             if not (differing or is_renamed(row, hits[0])):
                 member = hits[0]
                 specified -= self.find_known_names(row, member)
+        if member and member.id in self.marked:  # A skipped row may hold the values that these rows lack.
+            specified -= {key for key, text in company.values.items() if not text} - CONTACT_FIELDS
+        if member and self.keeps_contact(company, member):
+            row, specified = replace(row, contact_name=None), specified - CONTACT_FIELDS
         columns = _choose_columns(
             row, specified, member, has_addresses="contact_email" in self.parsed.columns
         )

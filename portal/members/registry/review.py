@@ -63,6 +63,8 @@ class ImportReview:
     registry_state: object = field(default=None, repr=False)
     signer_seats: Mapping[tuple[str, str], SeatView] = field(default_factory=dict)
     """See `map_signer_seats`."""
+    has_marked_rows: bool = False
+    """Whether hidden or crossed-out rows match any ``absent`` member."""
 
     def list_companies(self, outcome: str) -> list[CompanyReview]:
         """Return the companies with this `CompanyReview.outcome`."""
@@ -141,6 +143,7 @@ def review_import(
         decisions,
         state,
         map_signer_seats(session, companies),
+        any(member.id in comparison.marked for member in absent),
     )
 
 

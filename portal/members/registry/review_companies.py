@@ -278,6 +278,10 @@ class CompanyReviewer:
         member_id = member.id if member else ""
         # Adding a company although all its rows are lapsed overrules their status.
         is_overruled = member is None and self._lapsed.issuperset(company.statuses)
+        kept = self._comparison.find_kept(company, member)
+        company = replace(
+            company, people=[one for one in company.people if address_key(one[1].email) not in kept]
+        )
         return review_people(
             company,
             member,
@@ -290,6 +294,7 @@ class CompanyReviewer:
             other_signer=self._find_other_signer(company, member) if member else None,
             lapsed_statuses=() if is_overruled else self._lapsed,
             former_signers=self._former.get(member_id, ()),
+            kept=kept,
         )
 
     def _find_other_signer(self, company: SheetCompany, member: MemberView) -> CompanyPerson | None:
@@ -373,7 +378,8 @@ class CompanyReviewer:
             kept -= {f"name_{language}" for language, name in row.names.items() if has_name(member, name)}
         # Staff are asked whether a former name returns.
         kept -= {f"name_{language}" for language, name in row.names.items() if not has_name(member, name)}
-        if company.people or (member.contact_email and "contact_email" in comparison.parsed.columns):
+        has_addresses = member.contact_email and "contact_email" in comparison.parsed.columns
+        if company.people or has_addresses or comparison.keeps_contact(company, member):
             kept |= CONTACT_FIELDS  # People are decided one by one, and an empty cell removes nobody.
         filled = frozenset(key for key, text in company.values.items() if text)
         restored = replace(member, left_at=None)

@@ -133,6 +133,7 @@ def review_people(
     other_signer: CompanyPerson | None = None,
     lapsed_statuses: Collection[str] = (),
     former_signers: Collection[str] = (),
+    kept: Collection[str] = (),
 ) -> PeopleReview:
     """Give everyone a role. *ended* has the keys of the addresses whose access to *member* was ever ended.
 
@@ -140,14 +141,23 @@ def review_people(
     *other_signer* signs instead of the member's contact. It has no address if nobody signs.
     Someone with one of the *lapsed_statuses* gets no role, and none of the *former_signers* succeeds them.
     The sheet's first choice is proposed even if their access was ended.
+    Those who are *kept* are only in hidden or crossed-out rows, and keep their roles by default.
     """
     roster = _Roster(company, get_contact(member) if member else None, other_signer, colleagues, ended)
     roster.mark_lapsed(company, lapsed_statuses)
-    roster.propose_signer(former_signers)
+    roster.propose_signer(former_signers, kept)
     sheet, stored, signer = roster.sheet, roster.stored, roster.proposed_signer
     keys = {key: f"person-{company.line}-{number}" for number, key in enumerate({**sheet, **stored})}
     chosen = {key: choices.get(name) for key, name in keys.items()}
     notes, entries = roster.list_notes(), {}
+    notes += [
+        msg(
+            "%(email)s is in a hidden or crossed-out row, and stays unless you choose Remove.",
+            email=one.email,
+        )
+        for key, one in stored.items()
+        if key in kept
+    ]
     room = roster.count_free_places()
     for key, name in keys.items():
         mark, person = sheet.get(key) or (Mark.none, stored[key])
@@ -222,14 +232,16 @@ class _Roster:
         is_company_status = all(status in lapsed_statuses for status in company.statuses)
         self._leaving = set() if is_company_status else self.lapsed.keys() & self.stored.keys()
 
-    def propose_signer(self, former_signers: Collection[str]) -> None:
+    def propose_signer(self, former_signers: Collection[str], kept: Collection[str]) -> None:
         """Find the sheet's first choice among its current people, and who signs as a result."""
-        passed_over = {*self.lapsed, *(former_signers if self._signer_key in self._leaving else ())}
+        self._leaving = self._leaving.difference(kept)
+        passed_over = {*self.lapsed, *kept, *(former_signers if self._signer_key in self._leaving else ())}
         current = {key: entry for key, entry in self.sheet.items() if key not in passed_over}
         named = (key for key, (mark, _) in current.items() if mark is not Mark.offered)
         successor = next((key for key in (*named, *self.stored) if key not in passed_over | self.removed), "")
         present = self._signer_key if self.contact_key in self._leaving else self.contact_key
-        first = _propose_signer(current, present)
+        is_kept = self.contact_key in kept or self._signer_key in kept
+        first = present if is_kept else _propose_signer(current, present)
         self._first_key = first = successor if first in self._leaving else first
         self._is_replaced = first != self.contact_key and self.contact_key not in {*self.sheet, *self.lapsed}
         self._is_namesake = bool(

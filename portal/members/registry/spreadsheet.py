@@ -34,7 +34,7 @@ from portal.members.registry.columns import (
     MEMBERS_SCHEMA,
     READING_HEADINGS,
 )
-from portal.members.registry.companies import CompanyList, SheetCompany
+from portal.members.registry.companies import CONTACT_FIELDS, IDENTIFIERS, CompanyList, SheetCompany
 from portal.members.registry.contact_columns import add_contact_columns, find_contacts, iter_member_cells
 from portal.members.registry.marks import read_mark
 from portal.members.registry.validation import (
@@ -65,6 +65,8 @@ class ParsedMembersFile:
     """For each row, the fields that it specifies. Its other fields hold defaults."""
     companies: tuple[SheetCompany, ...] = ()
     """For each row, all the people and statuses that the file gives for its company."""
+    marked: tuple[MemberRow, ...] = ()
+    """What could be read of the rows that were skipped as hidden or crossed out."""
 
 
 def read_members_csv(
@@ -98,7 +100,7 @@ def read_members_csv(
             report=table.build_report(failed=len(table.lines), questions=questions),
         )
     else:
-        parsed = _parse_rows(table, choices.answers)
+        parsed = replace(_parse_rows(table, choices.answers), marked=tuple(_parse_marked_rows(table)))
     columns = list(zip(parsed.report.headings, parsed.report.fields, strict=True))
     return replace(
         parsed,
@@ -177,6 +179,15 @@ def _parse_rows(table: MappedTable, answers: Mapping[str, str]) -> ParsedMembers
     return _build_file(
         found.companies, problems, replace(report, imported=len(found.companies), skipped=skipped)
     )
+
+
+def _parse_marked_rows(table: MappedTable) -> Iterator[MemberRow]:
+    detect_language = not has_heading(table, "name_en", ENGLISH_NAME_HEADINGS)
+    parsed, keys = cells.ParsedRow(), {*cells.NAME_FIELDS, *IDENTIFIERS, *CONTACT_FIELDS}
+    for _, texts, _ in iter_member_cells(table.marked) if table.marked else ():
+        identity = {key: text for key, text in texts.items() if key in keys}
+        parsed = cells.parse_row(identity, parsed.values, {}, detect_language=detect_language)
+        yield parsed.build_member_row()
 
 
 def _add_row(

@@ -75,14 +75,15 @@ def signers(letter_id: str) -> ResponseReturnValue:
         table.add(stored or offered)
     rows = _check_table(act, letter, table)
     outdated = _replace_former_signers(table, rows, suggestions)
+    passed_over = _keep_marked_signers(table, rows, _find_marked_signers(act, letter, entries, suggestions))
     left_out = _leave_out_unreachable(table, rows, suggestions)
-    if outdated or left_out:
+    if outdated or passed_over or left_out:
         rows = _check_table(act, letter, table)
     problems = entries.list_problems
     if len(table.signers) > MAX_SIGNERS:
         problems += (FieldError("", TOO_MANY_SIGNERS),)
     if form.is_continuing and not (
-        problems or form.errors or outdated or left_out or _needs_checking(form, entries, rows)
+        problems or form.errors or outdated or passed_over or left_out or _needs_checking(form, entries, rows)
     ):
         try:
             saved_id = _save_signers(act, letter, table.signers)
@@ -100,6 +101,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
         problems=problems,
         offered=offered,
         outdated=outdated,
+        passed_over=passed_over,
         left_out=left_out,
         emptied=db.fetch(list_emptied_signers, letter.id) if request.method == "GET" else (),
         rows=rows,
@@ -130,6 +132,35 @@ def _replace_former_signers(
             table.rows[entry.index].edits |= get_signer_fields(signer)
             outdated.append(listed)
     return outdated
+
+
+def _find_marked_signers(
+    act: Actor, letter: drafting.LetterView, entries: SignerEntries, suggestions: Sequence[Signer]
+) -> dict[str, Signer]:
+    """Return, by member id, the current signers whom the list has in a hidden or crossed-out row."""
+    marked = entries.submitted.parsed.marked[:MAX_SIGNERS] if entries.submitted else ()
+    current = {signer.member_id: signer for signer in suggestions if signer.email}
+    return {
+        match.key: signer
+        for match in (db.read(inspect_signers, act, letter, marked) if marked else ())
+        if (signer := current.get(match.key))
+        if address_key(match.signer.email) == address_key(signer.email)
+        or match.signer.name == signer.name != ""
+    }
+
+
+def _keep_marked_signers(
+    table: SignerTable, rows: Sequence[CheckedRow], marked: Mapping[str, Signer]
+) -> list[Signer]:
+    """Put each *marked* signer where the list names someone else for that company, and return the others."""
+    passed_over = []
+    for entry in rows:
+        listed, signer = entry.match.signer, marked.get(entry.result)
+        is_from_list = entry.row.origin and entry.row.edits.keys().isdisjoint(("name", "email"))
+        if signer and is_from_list and (listed.name, listed.email) != (signer.name, signer.email):
+            table.rows[entry.index].edits |= get_signer_fields(signer)
+            passed_over.append(listed)
+    return passed_over
 
 
 def _leave_out_unreachable(

@@ -31,9 +31,8 @@ from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.fields.work import WorkListing, get_listing_labels
 from portal.works.formats import spreadsheet
 from portal.works.forms import WorksFileForm
-from portal.works.lists.earlier_restrictions import carry_restrictions
 from portal.works.lists.signed import require_list_unlocked
-from portal.works.submissions.reuse import has_own_list
+from portal.works.submissions.reuse import compare_provided_file, has_own_list
 from portal.works.views.base import render_page
 
 _FOLDER = "staff-lists"
@@ -117,7 +116,7 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
         if not digest and not earlier_id and form.validate_on_submit():
             digest = current_temp_files().below(_FOLDER).put(form.file.data.read(spreadsheet.MAX_BYTES + 1))
         if digest:
-            result = db.fetch(carry_restrictions, campaign_id, member_id, _read_file(form, digest))
+            result = db.fetch(compare_provided_file, campaign_id, member_id, _read_file(form, digest))
         is_ready = result and not result.left_out and not form.problems and request.form.get("do") == "submit"
         if imports.has_changed_settings(request.form, WORKS_SCHEMA):
             flash_message(imports.SETTINGS_CHANGED)

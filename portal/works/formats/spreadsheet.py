@@ -35,6 +35,7 @@ from portal.works.fields.cell_parsers import parse_listing
 from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import (
     COLUMN_HEADERS,
+    TITLE_FIELDS,
     ColumnMapping,
     SavedColumnChoices,
     WorkField,
@@ -42,7 +43,7 @@ from portal.works.fields.columns import (
 )
 from portal.works.fields.schema import MAX_ROWS, WORKS_SCHEMA
 from portal.works.fields.validation import WorkColumns
-from portal.works.fields.work import WorkListing
+from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.formats.column_rules import ResolvedColumns, resolve_columns, restrict_listings
 from portal.works.formats.default_kind import apply_default_kind
 from portal.works.formats.progress import RowProgressCallback, ignore_progress, iter_with_progress
@@ -176,6 +177,7 @@ class ReadResult:
 
     ``ignored_cells`` gives, by line, the cells of valid rows that were not read. ``options`` are the user's.
     ``fields`` are all that were read, including those that only a later header row names.
+    ``marked`` holds what could be read of the rows that were skipped as hidden or crossed out.
     """
 
     rows: WorkColumns
@@ -190,6 +192,12 @@ class ReadResult:
     ignored_cells: Mapping[int, Collection[WorkField]] = field(default_factory=dict)
     options: WorksImportOptions = field(default_factory=WorksImportOptions)
     fields: frozenset[WorkField] = frozenset()
+    marked: Sequence[WorkRow] = ()
+
+    @property
+    def columns(self) -> frozenset[WorkField]:
+        """The fields that the file specifies."""
+        return self.fields.union(column for _, column in self.mapping.imported_columns)
 
 
 VALIDATION_BATCH_SIZE: Final = 10_000
@@ -270,7 +278,21 @@ def read_works_file(
         validator.ignored_cells,
         wanted,
         frozenset(resolved.cells),
+        _read_marked_rows(table.marked, choices) if table.marked and mapping.has_title else (),
     )
+
+
+def _read_marked_rows(table: MappedTable, choices: ImportChoices) -> WorkColumns:
+    """Return the rows as works. An invalid row gives only its title and code, which can still match."""
+    validator = RowValidator(table, resolve_columns(table, choices), ())
+    validator.validate(slice(0, len(table.lines)))
+    invalid = (
+        WorkRow(title, code=row.cells.get(WorkField.code, ""), line=row.line)
+        for row in validator.unread
+        for column in TITLE_FIELDS
+        if (title := row.cells.get(column))
+    )
+    return WorkColumns.concatenate([*validator.works, WorkColumns.from_rows(invalid)])
 
 
 def _find_long_lines(grid: Grid, header_row: int) -> frozenset[int]:

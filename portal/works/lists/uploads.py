@@ -47,6 +47,7 @@ from portal.works.formats.spreadsheet import (
 )
 from portal.works.lists import undo
 from portal.works.lists.earlier_restrictions import carry_restrictions
+from portal.works.lists.marked_rows import keep_marked_works
 from portal.works.lists.service import (
     count_rows,
     find_list,
@@ -108,18 +109,12 @@ def compare_upload(
     numbers, existing = (
         load_draft_works(session, row.id) if row is not None else ((), WorkColumns.from_rows(()))
     )
-    result = carry_restrictions(session, campaign_id, member_id, result)
+    result = keep_marked_works(existing, carry_restrictions(session, campaign_id, member_id, result))
     rows = result.rows
     told(0, len(rows))
     repeated = keys.find_repeated_rows(rows)
     lines = rows.fields["line"]
-    pairs = match_imported_works(
-        existing,
-        numbers,
-        rows,
-        result.fields.union(column for _, column in result.mapping.imported_columns),
-        result.ignored_cells,
-    )
+    pairs = match_imported_works(existing, numbers, rows, result.columns, result.ignored_cells)
     return UploadComparison(
         pairs,
         len(existing) - len(rows) + pairs.new_count,
@@ -178,17 +173,15 @@ def save_upload(
     _delete_upload(session, row)
     if compared is None:
         compared = compare_upload(session, act, campaign_id=campaign_id, member_id=member_id, result=result)
-    upload_id = staged or new_id()
+    upload_id, count = staged or new_id(), len(compared.pairs.works)
     if staged is None:
-        stage_upload_rows(
-            session, act, upload_id=upload_id, pairs=compared.pairs, first=0, last=len(result.rows)
-        )
+        stage_upload_rows(session, act, upload_id=upload_id, pairs=compared.pairs, first=0, last=count)
     upload = Upload(
         list_id=row.id,
         file_name=file_name[:200],
         file_digest=digest_bytes(data),
         size=len(data),
-        rows=len(result.rows),
+        rows=count,
         left_out=result.left_out,
         upload_id=upload_id,
         content=_pack_content(result, compared),

@@ -18,8 +18,12 @@ from portal.core.i18n.messages import msg
 from portal.works.claims.restrictions import find_restrictions, list_removed_numbers
 from portal.works.dto import SubmissionView
 from portal.works.fields.work import WorkListing, WorkRow
+from portal.works.formats.spreadsheet import ReadResult
 from portal.works.lists import service as lists
+from portal.works.lists.earlier_restrictions import carry_restrictions
+from portal.works.lists.marked_rows import keep_marked_works
 from portal.works.models import DraftWork, InvalidRow, ListState, Submission, WorksList
+from portal.works.repository import load_draft_works
 from portal.works.submissions.latest import get_latest_submission, get_latest_submissions_for
 from portal.works.submissions.service import load_submission_rows, submit_locked_list
 
@@ -105,6 +109,17 @@ def has_own_list(session: Session, campaign_id: str, member_id: str) -> bool:
         return False
     latest = get_latest_submission(session, campaign_id, member_id)
     return row.state is ListState.draft or latest is None or not latest.by_staff
+
+
+def compare_provided_file(
+    session: Session, campaign_id: str, member_id: str, result: ReadResult
+) -> ReadResult:
+    """Complete a file from staff with earlier restrictions, and the works that its hidden rows match."""
+    result = carry_restrictions(session, campaign_id, member_id, result)
+    row = lists.read_list(session, campaign_id, member_id)
+    if row is None or has_own_list(session, campaign_id, member_id):
+        return result
+    return keep_marked_works(load_draft_works(session, row.id)[1], result)
 
 
 def submit_for_member(

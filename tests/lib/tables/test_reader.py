@@ -203,14 +203,20 @@ def test_a_row_with_too_many_cells_is_an_error():
 
 
 @pytest.mark.parametrize("mark", ["hidden", "struck"])
-def test_hidden_and_struck_rows_are_included_until_the_user_skips_them(mark):
+def test_hidden_and_struck_rows_are_skipped_until_the_user_includes_them(mark):
     rows = ("Title", "Year"), ("Ash", "2001"), ("Elm", "2002")
     source = build_table(*rows, links={(3, 0): "https://elm.example"}, **{mark: frozenset({2})})
     table = map_table(source, SCHEMA, ImportChoices(answers={f"{mark}-rows": "nonsense"}))
-    assert (titles(table), codes(table)) == ("Ash|Elm", f"{mark}-rows")
-    assert table.layout.questions[0].answer == "include"
-    table = map_table(source, SCHEMA, ImportChoices(answers={f"{mark}-rows": "skip"}))
-    assert (titles(table), table.links) == ("Elm", {(0, "title"): "https://elm.example"})
+    assert (titles(table), titles(table.marked), codes(table)) == ("Elm", "Ash", f"{mark}-rows")
+    assert table.links == {(0, "title"): "https://elm.example"}
+    table = map_table(source, SCHEMA, ImportChoices(answers={f"{mark}-rows": "include"}))
+    assert (titles(table), table.marked) == ("Ash|Elm", None)
+
+
+def test_ditto_mark_repeats_the_row_above_even_if_only_one_of_them_is_hidden():
+    rows = ("Title", "Year"), ("Ash", "2001"), ("Elm", "〃"), ("Fir", "2002"), ("Oak", "〃")
+    table = map_table(build_table(*rows, hidden=frozenset({3, 4})), SCHEMA)
+    assert list(table.cells["year"]) == list(table.marked.cells["year"]) == ["2001", "2002"]
 
 
 def test_a_row_merged_across_the_table_is_a_section_heading():

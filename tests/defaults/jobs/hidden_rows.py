@@ -1,0 +1,101 @@
+"""Upload spreadsheets that have hidden and crossed-out rows."""
+
+import base64
+import io
+from datetime import timedelta
+
+from portal import db
+from portal.api.auth import tokens
+from portal.api.rest.scopes import Scope
+from portal.members import service as members
+from portal.sending import service as sending
+from portal.works import service as works
+from tests.identity.pages import small_app
+from tests.signoffs.scenario import build_scenario, start_of_minute
+from tests.signoffs.views.browsing import Page
+from tests.support.marked_sheets import build_marked_sheet
+from tests.support.member_import import import_members
+from tests.support.scenarios.signers_page import submit_signers
+from tests.support.scenarios.voting_site import Site
+
+
+class _Upload:
+    def __init__(self, request):
+        request.getfixturevalue("sqlite_database")
+        app = small_app(request.getfixturevalue("tmp_path") / "data")
+        self.scenario = build_scenario(at=start_of_minute())
+        self.site, self.staff = Site(app, self.scenario), self.scenario.staff
+
+
+class UploadFilteredWorks(_Upload):
+    def __init__(self, request):
+        super().__init__(request)
+        self.scope = {"campaign_id": self.scenario.campaign_id, "member_id": self.scenario.member_ids[0]}
+        rows = [works.WorkRow("Tide", consent=works.WorkListing.withheld)]
+        db.run(works.replace_rows, self.site.member(0), **self.scope, rows=rows)
+
+    def by_page(self):
+        act, path = self.site.member(0), f"/campaigns/{self.scenario.campaign_id}/works"
+        data = build_marked_sheet(["Title"], [("hidden", "Tide"), ("struck", "Sold"), ("", "Moon")])
+        preview = self.site.post(
+            act, f"{path}/upload", page=path, file=(io.BytesIO(data), "works.xlsx")
+        ).location
+        page = Page(self.site.client(act), self.site.client(act).get(preview))
+        assert "match 1 work that is already on the list" in page.text
+        page.press("Replace list")
+
+    def check(self):
+        stored = db.read(works.get_draft_works, self.site.member(0), **self.scope)
+        assert [(work.title, work.consent) for work in stored] == [("Tide", "withheld"), ("Moon", None)]
+
+
+class _UploadPeople(_Upload):
+    def __init__(self, request):
+        super().__init__(request)
+        db.run(import_members, self.staff, data="Company,Contact,Email\nAlder Ltd,Ida Voss,ida@alder.example")
+        rows = [
+            ("hidden", "Alder Ltd", "Ida Voss", "ida@alder.example"),
+            ("", "Alder Ltd", "Bo Lind", "bo@alder.example"),
+            ("struck", "Birch Ltd", "Cy Moss", "cy@birch.example"),
+            ("", "Cedar Ltd", "Di Ray", "di@cedar.example"),
+        ]
+        self.data = build_marked_sheet(["Company", "Contact", "Email"], rows)
+        self.client = self.site.client(self.staff)
+
+    def upload(self, path, **fields):
+        return self.site.post(self.staff, path, 200, file=(io.BytesIO(self.data), "people.xlsx"), **fields)
+
+
+class ImportFilteredMembers(_UploadPeople):
+    def by_page(self):
+        page = Page(self.client, self.upload("/members/import"))
+        assert "ida@alder.example is in a hidden or crossed-out row" in page.text
+        page.press("Add members")
+
+    def by_program(self):
+        token = db.run(
+            tokens.create_token, self.staff, name="Import", scopes=list(Scope), valid_for=timedelta(days=1)
+        )
+        headers = {"Authorization": f"Bearer {token.secret}"}
+        body = {"file": {"name": "people.xlsx", "content": base64.b64encode(self.data).decode()}}
+        api = self.site.app.test_client()
+        body["digest"] = api.post("/api/v1/registry/difference", json=body, headers=headers).json["digest"]
+        response = api.post("/api/v1/registry/import", json=body, headers=headers)
+        assert response.status_code == 200, response.text
+
+    def check(self):
+        stored = db.read(members.list_members, self.staff)
+        contacts = {one.contact_email for one in stored if one.id not in self.scenario.member_ids}
+        assert contacts == {"ida@alder.example", "di@cedar.example"}
+
+
+class ListFilteredSigners(_UploadPeople):
+    def by_page(self):
+        page = self.upload(f"/drafts/{self.scenario.letter_id}/signers", rows="").text
+        assert "so they still sign" in page
+        submit_signers(self.client, page, 303)
+
+    def check(self):
+        signers = db.read(sending.list_signers, self.staff, letter_id=self.scenario.letter_id)
+        listed = {signer.email for signer in signers if signer.member_id not in self.scenario.member_ids}
+        assert listed == {"ida@alder.example", "di@cedar.example"}

@@ -1,0 +1,220 @@
+"""Hidden and crossed-out rows add nothing and remove nothing, whatever was uploaded before."""
+
+from contextlib import suppress
+
+import pytest
+from hypothesis import example, given, settings
+from hypothesis import strategies as st
+
+from portal import db
+from portal.core.errors import ValidationError
+from portal.lib.tables.choices import ImportChoices
+from portal.members import service as members
+from portal.members.people.colleagues import list_colleagues
+from portal.members.people.signers import appoint_signer, get_company_signers
+from portal.members.registry.applying import store_review
+from portal.members.registry.review import Decisions, review_import
+from portal.works import service as works
+from portal.works.formats.spreadsheet import WorksImportOptions
+from portal.works.submissions.reuse import compare_provided_file, submit_for_member
+from tests.signoffs.scenario import build_scenario
+from tests.support.marked_sheets import build_marked_sheet
+from tests.support.member_import import import_members
+from tests.support.tiers import SOAK
+
+MARKS = st.sampled_from(["", "hidden", "struck"])
+TITLES = st.sampled_from(["Moon Harbour", "Silver Kite", "Unannounced Sequel", "Tide"])
+LISTINGS = {"": None, "Public": "public", "Withheld": "withheld", "Recipient only": "addressee"}
+WORKS_SHEETS = st.tuples(
+    st.lists(
+        st.tuples(MARKS, TITLES, st.sampled_from(list(LISTINGS))), min_size=1, unique_by=lambda row: row[1]
+    ),
+    st.booleans(),
+)
+MEMBER_SHEETS = st.lists(
+    st.tuples(MARKS, st.sampled_from(["Alder", "Birch", "Cedar"]), st.sampled_from(["Ida", "Bo", "Cy"])),
+    min_size=1,
+    unique_by=lambda row: row[1:],
+)
+EXAMPLES = settings(max_examples=300 if SOAK else 3)
+
+
+@pytest.fixture
+def scenario(database):
+    return build_scenario()
+
+
+@pytest.fixture
+def scope(scenario):
+    return {"campaign_id": scenario.campaign_id, "member_id": scenario.member_ids[0]}
+
+
+@pytest.fixture
+def signer(scenario):
+    return scenario.signatories[scenario.member_ids[0]]
+
+
+def upload_works(session, act, scope, data, **answers):
+    """Replace the list with a file, and return each title's listing."""
+    result = works.read_works_file(data, wanted=WorksImportOptions(answers=answers))
+    upload = works.save_upload(session, act, **scope, file_name="works.xlsx", data=data, result=result)
+    works.confirm_upload(session, act, **scope, shown=upload.id)
+    return [(work.title, work.consent) for work in works.get_draft_works(session, act, **scope)]
+
+
+@EXAMPLES
+@given(sheets=st.lists(WORKS_SHEETS, min_size=2, max_size=5))
+@example(
+    sheets=[
+        ([("", "Tide", "Withheld"), ("", "Moon Harbour", ""), ("struck", "Silver Kite", "")], True),
+        ([("hidden", "Tide", "Public"), ("", "Moon Harbour", "")], True),
+        ([("", "Moon Harbour", "")], False),
+        ([("", "Tide", "")], False),
+    ]
+)
+def test_no_hidden_work_is_added_and_no_work_or_restriction_is_lost(database, signer, scope, sheets):
+    listed, restrictions = {}, {}
+    with database.sessions() as session:  # Never committed, so each example starts afresh.
+        for rows, has_listing in sheets:
+            expected = []
+            for mark, title, listing in rows:
+                if not mark:
+                    expected.append((title, (has_listing and LISTINGS[listing]) or restrictions.get(title)))
+                elif title in listed:
+                    expected.append((title, listed[title]))
+            data = build_marked_sheet(["Title", "Listing"][: 1 + has_listing], rows)
+            stored = upload_works(session, signer, scope, data)
+            listed = {title: None if listing == "public" else listing for title, listing in stored}
+            assert list(listed.items()) == [
+                (title, None if one == "public" else one) for title, one in expected
+            ]
+            restrictions |= listed
+
+
+def list_people(session, act):
+    """Return each company's signer and colleagues, by name."""
+    signers, colleagues = get_company_signers(session, None), list_colleagues(session)
+    return {
+        member.names["en"]: (signers[member.id].email, {one.email for one in colleagues.get(member.id, ())})
+        for member in members.list_members(session, act)
+        if member.names["en"] in {"Alder", "Birch", "Cedar"}
+    }
+
+
+def get_address(company, name):
+    return f"{name}@{company}.example".lower()
+
+
+def build_member_sheet(rows):
+    cells = [(mark, company, name, get_address(company, name)) for mark, company, name in rows]
+    return build_marked_sheet(["Company", "Contact", "Email"], cells)
+
+
+def import_by_page(session, act, data):
+    """Import the sheet, copying everyone and agreeing to every change that the page proposes."""
+    options = {"data": data, "choices": ImportChoices()}
+    review = review_import(session, act, **options, decisions=Decisions(copy_all=True))
+    if review.questions:
+        choices = {question.key: "yes" for question in review.questions}
+        for question, companies in review.questions.items():
+            choices[f"{question.key}-lines"] = " ".join(str(company.line) for company in companies)
+        review = review_import(session, act, **options, decisions=Decisions(choices, copy_all=True))
+    with suppress(ValidationError):  # Staff are asked again, and nothing is stored.
+        store_review(session, act, review=review, shown=review.digest)
+
+
+def import_by_program(session, act, data):
+    plan = members.plan_import(session, act, data=data)
+    members.apply_import(session, act, plan=plan, shown=plan.digest)
+    return plan
+
+
+@pytest.mark.parametrize(
+    "load", [import_by_page, pytest.param(import_by_program, marks=pytest.mark.variation)]
+)
+@EXAMPLES
+@given(sheets=st.lists(MEMBER_SHEETS, min_size=1, max_size=3), appoints=st.booleans())
+@example(
+    sheets=[[("hidden", "Alder", "Ida"), ("", "Alder", "Cy"), ("struck", "Cedar", "Bo")]], appoints=False
+)
+@example(sheets=[[("struck", "Alder", "Bo"), ("", "Alder", "Cy")]], appoints=True)
+def test_no_hidden_member_or_person_is_added_or_lost(database, scenario, load, sheets, appoints):
+    act = scenario.staff
+    first = "Company,Contact,Email\nAlder,Ida,ida@alder.example\nAlder,Bo,bo@alder.example"
+    with database.sessions() as session:  # Never committed, so each example starts afresh.
+        import_by_page(session, act, first)
+        for member_id, colleagues in list_colleagues(session).items() if appoints else ():
+            appoint_signer(session, act, member_id, colleagues[0])
+        for rows in sheets:
+            before = list_people(session, act)
+            load(session, act, build_member_sheet(rows))
+            after = list_people(session, act)
+            assert after.keys() == before.keys() | {company for mark, company, _ in rows if not mark}
+            for _, company, name in filter(lambda row: row[0], rows):
+                address = get_address(company, name)
+                (old_signer, old_copied), (signer, copied) = (
+                    one.get(company, ("", ())) for one in (before, after)
+                )
+                assert (address == signer) == (address == old_signer)
+                assert address == signer or (address in copied) == (address in old_copied)
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("answers", "titles"),
+    [
+        ({}, ["Tide", "Moon"]),
+        ({"marked-works": "remove"}, ["Moon"]),
+        ({"hidden-rows": "include"}, ["Tide", "Kite", "Moon"]),
+    ],
+)
+def test_hidden_works_can_be_included_or_removed(signer, scope, answers, titles):
+    db.run(upload_works, signer, scope, b"Title\nTide\n")
+    data = build_marked_sheet(["Title"], [("hidden", "Tide"), ("hidden", "Kite"), ("", "Moon")])
+    assert [title for title, _ in db.run(upload_works, signer, scope, data, **answers)] == titles
+
+
+@pytest.mark.variation
+def test_hidden_row_keeps_its_work_despite_an_error_or_a_new_title(signer, scope):
+    db.run(upload_works, signer, scope, b"Title,Code\nTide,\nKite,K1\n")
+    rows = [("hidden", "Tide", "", "900%"), ("struck", "Silver", "K1", ""), ("", "Moon", "", "")]
+    stored = db.run(upload_works, signer, scope, build_marked_sheet(["Title", "Code", "Share"], rows))
+    assert [title for title, _ in stored] == ["Tide", "Kite", "Moon"]
+
+
+@pytest.mark.variation
+def test_hidden_row_keeps_a_work_that_staff_provided(scenario, scope):
+    db.run(
+        submit_for_member, scenario.staff, *scope.values(), [works.WorkRow("Tide")], works.WorkListing.public
+    )
+    result = works.read_works_file(build_marked_sheet(["Title"], [("hidden", "Tide"), ("", "Moon")]))
+    assert [work.title for work in db.fetch(compare_provided_file, *scope.values(), result).rows] == [
+        "Tide",
+        "Moon",
+    ]
+
+
+@pytest.mark.variation
+@pytest.mark.both_databases
+@pytest.mark.parametrize("drop", [works.undo_last_change, works.delete_row])
+def test_restriction_outlives_its_row_until_it_is_lifted(signer, scope, drop):
+    db.run(upload_works, signer, scope, b"Title,Listing\nTide,Withheld\n")
+    db.run(drop, signer, **scope, shown=1, **({"number": 1} if drop is works.delete_row else {}))
+    assert db.run(upload_works, signer, scope, b"Title\nTide\n") == [("Tide", "withheld")]
+    for data in (b"Title,Listing\nTide,Public\n", b"Title\nMoon\n"):
+        db.run(upload_works, signer, scope, data)
+    assert db.run(upload_works, signer, scope, b"Title\nTide\n") == [("Tide", None)]
+
+
+@pytest.mark.variation
+def test_program_neither_clears_nor_reports_absent_what_hidden_rows_hold(scenario):
+    act, headings = scenario.staff, ["Company", "Category", "Contact", "Email"]
+    alder, birch = (
+        ("Alder", "Books", "Ida", "info@alder.example"),
+        ("Birch", "Film", "Bo", "bo@birch.example"),
+    )
+    stored = db.run(import_members, act, data="\n".join(map(",".join, (headings, alder, birch))))
+    rows = [("hidden", *alder), ("", "Alder", "", "Cy", "info@alder.example"), ("struck", *birch)]
+    plan = db.run(import_by_program, act, build_marked_sheet(headings, rows))
+    assert [line.outcome for line in plan.lines] == ["same"]
+    assert {member.id for member in stored}.isdisjoint(member.id for member in plan.absent)
