@@ -25,7 +25,7 @@ class UpdateModel(RequestModel):
 
     def fill_from(self, stored: Mapping[str, Any]) -> Self:
         """Return a copy that has the *stored* value of each omitted field and language, at every depth."""
-        values = {}
+        values: dict[str, Any] = {}
         for name in stored.keys() & type(self).model_fields.keys():
             value, is_omitted = getattr(self, name), name not in self.model_fields_set
             if isinstance(value, UpdateModel):
