@@ -57,7 +57,7 @@ def test_subject_is_printed_in_the_chosen_style(user, style, line):
 
 @pytest.mark.variation
 @pytest.mark.parametrize(
-    ("is_sent", "line"), [(False, "# Harbour fees {.unprinted}"), (True, "# Harbour fees")]
+    ("is_sent", "line"), [(False, "# Harbour fees {.unprinted}"), (True, "# Harbour fees {.plain}")]
 )
 def test_uploaded_file_changes_the_style_only_until_members_have_seen_it(office, user, is_sent, line):
     if is_sent:
