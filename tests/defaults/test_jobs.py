@@ -7,13 +7,13 @@ both. A job that only a person can do has no ``by_program``.
 
 import pytest
 
-from tests.defaults.jobs import api_defaults, editions, hidden_rows
+from tests.defaults.jobs import api_defaults, editions, hidden_rows, roll
 
 JOBS = [
     editions.SendWithCopy,
     editions.FollowUpPublicFiling,
     editions.NameAnotherRecipient,
-    # The roll
+    roll.SendWithoutUntickedCompany,
     hidden_rows.UploadFilteredWorks,
     hidden_rows.ImportFilteredMembers,
     hidden_rows.ListFilteredSigners,

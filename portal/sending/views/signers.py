@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
@@ -22,10 +22,12 @@ from portal.members.people.appointments import map_former_signers
 from portal.sending import service
 from portal.sending.drafts import list_emptied_signers, list_late_signers, list_typed_signers
 from portal.sending.matching import inspect_signers
+from portal.sending.review import is_roll_fixed
 from portal.sending.signer_table import CheckedRow, Row, SignerTable
 from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, ParsedSigners, Signer
 from portal.sending.views.base import bp
 from portal.sending.views.signer_form import SignerEntries, SignersForm, read_picked, read_picker_input
+from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, get_signer_fields
 from portal.signoffs.rounds.roll import build_reachable_roll
 from portal.signoffs.sign_on.links import find_obstacle
@@ -54,6 +56,17 @@ class _SignerList:
     page_count: int
 
 
+@dataclass(frozen=True)
+class _Roll:
+    """The members that the letter goes to even without a row, unless the user unticks them."""
+
+    member_ids: frozenset[str]
+    signer_ids: Collection[str]
+    """Those whose signer holds a request for the letter."""
+    unticked: frozenset[str]
+    is_fixed: bool
+
+
 @route(bp, "/drafts/<letter_id>/signers", Permission.round_open, methods=("GET", "POST"))
 def signers(letter_id: str) -> ResponseReturnValue:
     """Paste, upload or pick the people who will be asked to sign, and correct them in a table."""
@@ -77,7 +90,9 @@ def signers(letter_id: str) -> ResponseReturnValue:
     outdated = _replace_former_signers(table, rows, suggestions)
     passed_over = _keep_marked_signers(table, rows, _find_marked_signers(act, letter, entries, suggestions))
     left_out = _leave_out_unreachable(table, rows, suggestions)
-    if outdated or passed_over or left_out:
+    roll = _read_roll(act, letter, table, rows)
+    restored = _restore_signers(table, rows, roll, suggestions)
+    if outdated or passed_over or left_out or restored:
         rows = _check_table(act, letter, table)
     problems = entries.list_problems
     if len(table.signers) > MAX_SIGNERS:
@@ -86,7 +101,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
         problems or form.errors or outdated or passed_over or left_out or _needs_checking(form, entries, rows)
     ):
         try:
-            saved_id = _save_signers(act, letter, table.signers)
+            saved_id = _save_signers(act, letter, table.signers, roll)
         except ValidationError as error:
             problems = error.problems
         else:
@@ -106,6 +121,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
         emptied=db.fetch(list_emptied_signers, letter.id) if request.method == "GET" else (),
         rows=rows,
         listing=listing,
+        roll=roll,
         hidden_fields=form.get_hidden_fields(table, entries),
         preview=_build_preview(entries),
         offers_link=not letter.supplements and not db.fetch(find_obstacle, letter_id),
@@ -116,6 +132,30 @@ def signers(letter_id: str) -> ResponseReturnValue:
 
 def _check_table(act: Actor, letter: drafting.LetterView, table: SignerTable) -> list[CheckedRow]:
     return table.check(db.read(inspect_signers, act, letter, table.signers[:MAX_SIGNERS]))
+
+
+def _read_roll(
+    act: Actor, letter: drafting.LetterView, table: SignerTable, rows: Sequence[CheckedRow]
+) -> _Roll:
+    """Return the roll with the user's ticks. A company that the page did not show keeps its stored state."""
+    lines = db.fetch(build_reachable_roll, replace(letter, unticked=frozenset()))
+    member_ids = frozenset(line.member_id for line in lines)
+    signer_ids = db.fetch(list_letter_signers, letter.id, member_ids).keys() if member_ids else ()
+    if member_ids and db.read(is_roll_fixed, act, letter_id=letter.id):
+        return _Roll(member_ids, signer_ids, frozenset(), is_fixed=True)
+    unticked = {*letter.unticked, *request.form.get("roll", "").split()}
+    unticked.update(row.shown for row in table.get_unticked().values())
+    ticked = {*request.form.getlist("stays"), *(row.result for row in rows)}
+    return _Roll(member_ids, signer_ids, member_ids.intersection(unticked - ticked), is_fixed=False)
+
+
+def _restore_signers(
+    table: SignerTable, rows: Sequence[CheckedRow], roll: _Roll, suggestions: Sequence[Signer]
+) -> bool:
+    """Give each ticked company that has a request its row. Return True if any was missing."""
+    missing = set(roll.signer_ids) - roll.unticked - {row.result for row in rows}
+    table.add(signer for signer in suggestions if signer.member_id in missing and signer.email)
+    return bool(missing)
 
 
 def _replace_former_signers(
@@ -265,9 +305,9 @@ def _build_preview(entries: SignerEntries) -> ImportPreview | None:
     return replace(preview, report=report)
 
 
-def _save_signers(act: Actor, letter: drafting.LetterView, entered: Sequence[Signer]) -> str:
+def _save_signers(act: Actor, letter: drafting.LetterView, entered: Sequence[Signer], roll: _Roll) -> str:
     """Save the list and return the id of the letter to review. Raises `ValidationError`."""
     needs_signers = not entered and "sign_on" not in request.form
-    if needs_signers and (letter.supplements or not db.fetch(build_reachable_roll, letter)):
+    if needs_signers and not roll.member_ids - roll.unticked:
         raise ValidationError([FieldError("lines", msg("Add at least one signer."))])
-    return db.run(service.save_signers, act, letter_id=letter.id, signers=entered)
+    return db.run(service.save_signers, act, letter_id=letter.id, signers=entered, unticked=roll.unticked)

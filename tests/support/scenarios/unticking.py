@@ -1,0 +1,62 @@
+"""A letter for four companies, whose Signers and Review pages staff use as a browser would."""
+
+import lxml.html
+from werkzeug.datastructures import MultiDict
+
+from portal import db
+from portal.sending import service as sending
+from portal.sending.signers import read_signer_table
+from portal.signoffs import service as signoffs
+from tests.identity.pages import small_app
+from tests.signoffs.rounds.review_form import read_review_form
+from tests.support.scenarios.office import LINES, restore_office
+from tests.support.sessions import client_for
+
+FOUR = f"{LINES}\nDelta GmbH, Dora Delta, dora@delta.example\nElm Books, Eli Elm, eli@elm.example"
+
+
+class Unticking:
+    """The `Office`, and its staff user's client."""
+
+    def __init__(self, request):
+        request.getfixturevalue("sqlite_database")
+        self.app = small_app(request.getfixturevalue("tmp_path") / "data")
+        self.office = restore_office()
+        self.staff, self.letter_id = self.office.staff, self.office.letter.id
+        self.client = client_for(self.app, self.staff.person_id)
+        self.acme = self.office.members["Acme, Inc."]
+
+    def circulate(self):
+        signers = read_signer_table(FOUR).signers
+        db.run(sending.circulate_letter, self.staff, letter_id=self.letter_id, signers=signers)
+
+    def open_signers(self):
+        """Return the form of Signers, and its companies' tick boxes by label."""
+        page = lxml.html.fromstring(self.client.get(f"/drafts/{self.letter_id}/signers").text)
+        labels = page.xpath("//ul[@class='signer-list']/li/div[1]/label")
+        return page.get_element_by_id("import"), {label.text: label.for_element for label in labels}
+
+    def save_signers(self, ticks):
+        """Set the boxes in *ticks*, continue, and return the text of Review."""
+        form, boxes = self.open_signers()
+        for name, is_ticked in ticks.items():
+            boxes[name].checked = is_ticked
+        response = self.client.post(form.action, data=MultiDict(form.form_values()))
+        assert response.status_code == 303, response.text
+        return self.client.get(response.location, follow_redirects=True).text
+
+    def send(self, review, button="send"):
+        data = {**read_review_form(review), button: "1", "note": "Reworded."}
+        response = self.client.post(f"/drafts/{self.letter_id}/review", data=data)
+        assert response.status_code == 303, response.text
+
+    @property
+    def round(self):
+        return db.fetch(signoffs.list_letter_rounds, self.letter_id)[0]
+
+    @property
+    def roll(self):
+        return {line.member_id for line in db.fetch(signoffs.get_roll, self.round.id)}
+
+    def list_emails(self, address="jane@acme.example"):
+        return self.office.column(f"SELECT template FROM message WHERE recipient = '{address}' ORDER BY id")
