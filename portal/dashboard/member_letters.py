@@ -26,6 +26,7 @@ from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.company_names import find_name_to_confirm
 from portal.signoffs.answers.participation import list_own_stages
+from portal.signoffs.answers.signer_names import find_own_correction
 from portal.signoffs.requests.case import load_cases_together
 from portal.signoffs.requests.former_signers import get_case_roles
 from portal.signoffs.requests.stage import Stage, find_circulation
@@ -177,7 +178,10 @@ def _find_signing_task(
     if stage.is_open(act.at) and (ballot.has_unsigned_list or not ballot.answered):
         label = msg("Review and sign") if may_sign else msg("View letter")
         return _Task(label, _build_link(act, "signoffs.sign", round_id=view.id), view.deadline)
-    if may_sign and find_name_to_confirm(session, view, ballot.line.member_id):
+    if may_sign and (
+        find_name_to_confirm(session, view, ballot.line.member_id)
+        or find_own_correction(session, act, view, ballot.line.member_id)
+    ):
         return _Task(msg("Confirm name"), _build_link(act, "signoffs.confirm_name", round_id=view.id))
     if stage.is_open(act.at) and stage.collects_works and ballot.stands and ballot.stands.approves:
         return _find_works_task(session, act, stage.campaign_id, needs_list=False)

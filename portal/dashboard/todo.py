@@ -36,6 +36,7 @@ from portal.members.seats.authority import select_pending_claim_count
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.company_names import list_unconfirmed_names
+from portal.signoffs.answers.signer_names import describe_unconfirmed_signers
 from portal.signoffs.offline.queries import list_offline_answers, select_any_answer
 from portal.signoffs.sign_on.models import select_pending_count
 from portal.signoffs.sign_on.name_checks import list_corrections
@@ -360,7 +361,8 @@ def _list_correction_todos(session: Session, act: Actor, status: CampaignStatus)
 
 
 def _list_name_todos(session: Session, round_: signoffs.RoundView) -> Iterable[TodoItem]:
-    """Yield a task for each company that has signed, and has yet to confirm its corrected name."""
+    """Yield a task for each company that has signed, and has yet to confirm a corrected name."""
+    messages = list(describe_unconfirmed_signers(session, round_))
     for member_id, old, new in list_unconfirmed_names(session, round_):
         message = msg(
             "%(new)s has not confirmed its corrected name, so the letter prints “%(old)s”. "
@@ -368,6 +370,8 @@ def _list_name_todos(session: Session, round_: signoffs.RoundView) -> Iterable[T
             old=old,
             new=new,
         )
+        messages.append((member_id, message))
+    for member_id, message in messages:
         values, label = {"member_id": member_id}, msg("View company")
         yield TodoItem(message, "members.show", values, label, Permission.member_read, optional=True)
 

@@ -59,7 +59,7 @@ EMAILS: Final[Mapping[str, _Email]] = {
     "signoffs/sign_on_waiting": _Email(msg("Requests to sign"), needs_account=True),
     "signoffs/sign_on_accepted": _Email(msg("Request to sign accepted")),
     "signoffs/sign_on_rejected": _Email(msg("Request to sign rejected")),
-    "signoffs/name_corrected": _Email(msg("Company name corrected")),
+    "signoffs/name_corrected": _Email(msg("Name corrected")),
     "signoffs/works_removed": _Email(msg("Works removed by the association")),
     "signoffs/works_replaced": _Email(msg("Works list replaced")),
     "signoffs/supporter_dropped": _Email(msg("Supporter’s signature lapsed"), once_per_round=True),

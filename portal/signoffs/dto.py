@@ -104,6 +104,13 @@ class SignoffView:
     digest: str
     at: datetime
     act: Mapping[str, Any]
+    confirmed_name: str = ""
+    """The corrected name that the signer confirmed later. Only `apply_signer_names` sets it."""
+
+    @property
+    def evidence_digest(self) -> str:
+        """Identifies the act of answering. A copy that is carried into a supplement has the same one."""
+        return digest_of(self.act["evidence"])
 
     @property
     def text(self) -> str:
@@ -133,7 +140,8 @@ class SignoffView:
     @property
     def answered_by(self) -> str:
         """The name of the person who answered, also if staff recorded the answer."""
-        return str((self.recorded["said_by"] if self.recorded else self.act["evidence"]["person"])["name"])
+        person = self.recorded["said_by"] if self.recorded else self.act["evidence"]["person"]
+        return self.confirmed_name or str(person["name"])
 
     @property
     def answered_at(self) -> datetime:

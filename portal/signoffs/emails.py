@@ -39,8 +39,9 @@ def notify_members(
     context: Mapping[str, Any] | None = None,
     roles: tuple[Role, ...] = (),
     about: str = "",
+    only_to: str = "",
 ) -> None:
-    """Queue an email to each user and requested signer of these members, limited to *roles* if given.
+    """Queue an email to each user and requested signer of these members, limited to any *roles* or *only_to*.
 
     Emails are deduplicated per round, template and seat. Use *about* to distinguish repeated events.
     """
@@ -54,6 +55,7 @@ def notify_members(
         )
         for member_id, seats in recipients.items()
         for seat in seats
+        if not only_to or address_key(seat.email) == address_key(only_to)
     ]
     email_company(session, act, template, emails)
 

@@ -7,7 +7,7 @@ both. A job that only a person can do has no ``by_program``.
 
 import pytest
 
-from tests.defaults.jobs import api_defaults, editions, hidden_rows, roll
+from tests.defaults.jobs import api_defaults, editions, hidden_rows, names, roll
 
 JOBS = [
     editions.SendWithCopy,
@@ -17,7 +17,8 @@ JOBS = [
     hidden_rows.UploadFilteredWorks,
     hidden_rows.ImportFilteredMembers,
     hidden_rows.ListFilteredSigners,
-    # Names
+    names.ImportNewReaderOfMailbox,
+    names.CorrectNameAfterSigning,
     api_defaults.MissDeadline,
     api_defaults.SendTypedSignatories,
     api_defaults.ImportDoubtfulLine,

@@ -54,12 +54,6 @@ def test_signed_in_reader_cannot_sign_without_a_valid_name(app, office, signers,
     assert office.column("SELECT decision FROM signoff") == ["decline"]
 
 
-def test_named_signer_cannot_sign_under_another_name(app, office):
-    office.send(letter_options=LetterOptions(signatories=SignatoryStyle.signers))
-    Visitor(app).start_session().press("Approve and sign", signer_name="Tom Ash", **ANSWER)
-    assert list_names(office) == [("Jane Smith", "Jane Smith")]
-
-
 @pytest.mark.variation
 def test_successor_without_a_name_does_not_get_the_leavers(office):
     set_contact(office, JANE)

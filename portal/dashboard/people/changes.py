@@ -25,6 +25,7 @@ from portal.members.people.access import needs_step_up, remove_account
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
 from portal.members.people.replacement import AccountChoice, retire_signer
 from portal.members.people.signers import find_company_signer
+from portal.members.registry.service import enqueue_rename_job
 from portal.signoffs.requests import holders, overview, succession
 from portal.signoffs.requests.endings import settle_ending, settle_leavers
 
@@ -61,6 +62,8 @@ def correct_person(
     )
     if not is_new_address:
         holders.correct_details(session, member_id, old, person)
+        if person.name != old.name:
+            enqueue_rename_job(session, act, member_id)
         return
     _settle(session, act, member_id, entry, replace(passing, successor=passing.successor or person))
     passed = [held for held in entry.cases if held.stage.campaign_id in passing.campaign_ids]

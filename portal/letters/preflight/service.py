@@ -46,6 +46,7 @@ from portal.members import service as members
 from portal.members.aliases import map_aliases
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.company_names import format_name
+from portal.signoffs.answers.signer_names import describe_unconfirmed_signers
 from portal.signoffs.dto import IssuanceSnapshot
 from portal.signoffs.offline.queries import list_pending_withdrawals
 from portal.signoffs.quorum.evaluation import LocalizedName
@@ -257,8 +258,10 @@ def review_round(session: Session, act: Actor, *, round_id: str, house: Installa
 def _check_unconfirmed_names(
     session: Session, frozen: IssuanceSnapshot, full: Mapping[str, Any]
 ) -> Iterator[Finding]:
-    """Report each named signatory that has not confirmed its corrected name."""
+    """Report each signer, and each named signatory, that has not confirmed a corrected name."""
     view = signoffs.get_round_unchecked(session, frozen.round_id)
+    for _member_id, message in describe_unconfirmed_signers(session, view):
+        yield Finding("renamed", message)
     renamed_ids = map_aliases(session).keys() & {
         entry["member"]
         for entry in full["signatories"]["named"]

@@ -1,4 +1,4 @@
-"""Let a company accept its corrected name, by answering or by confirming it (see `rounds.signed_names`)."""
+"""Let a company or its signer accept a corrected name, by answering or confirming (see `signed_names`)."""
 
 from __future__ import annotations
 
@@ -21,6 +21,7 @@ from portal.members.aliases import map_aliases
 from portal.signoffs import emails, tally
 from portal.signoffs.answers import preparation
 from portal.signoffs.answers.entry import list_printed_names
+from portal.signoffs.answers.signer_names import find_own_correction, find_signer_to_confirm
 from portal.signoffs.consents import Naming
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import RollEntry, Round, SignedName
@@ -34,6 +35,7 @@ from portal.signoffs.seat_check import require_live_seat
 
 NAME_CHANGED_MESSAGE: Final = msg("The association has corrected your company’s name. Check it again.")
 NEEDS_COLLEAGUE_MESSAGE: Final = msg("A colleague must check the corrected name before you can confirm it.")
+_TOO_LATE_MESSAGE: Final = msg("The names in this letter can no longer be changed.")
 
 
 def format_name(view: RoundView, line: RollLine) -> str:
@@ -79,19 +81,24 @@ def list_unconfirmed_names(session: Session, view: RoundView) -> list[tuple[str,
     ]
 
 
-def confirm_name(session: Session, act: Actor, *, round_id: str, shown: str, title: str = "") -> None:
+def confirm_name(
+    session: Session, act: Actor, *, round_id: str, shown: str, title: str = "", signer_name: str = ""
+) -> None:
     """Have the letter print the company's current name. Its answer and receipt do not change. Idempotent.
 
     The rules are those of signing. *shown* is the displayed `digest_name`. *title* is the job title of a
     requested signer who has not yet declared their authority; without it, raises `ValidationError`.
     Raises `StaleDataError` if the name has changed since, and `Conflict` if an officer has countersigned,
     the letter will not be issued, or the two-person rule applies and no colleague has prepared this name.
+    *signer_name* is the actor's own corrected name, if they state that they are the person who signed.
     """
     binding = step_up_binding(round_id, shown)
     require_permission(act, Permission.signoff_place, member_id=act.member_id, about=binding)
     row = db.lock_row_shared(session, Round, round_id)
     signed, current = load_names(session, round_id, to_roll_line(lock_roll_entry(session, act, row)))
     view = build_round_view(session, row)
+    if signer_name:
+        _confirm_signer_name(session, act, view, signed, signer_name)
     if shown == digest_name(view, current) == digest_name(view, signed):
         return
     _require_confirmable(view, current, shown)
@@ -102,6 +109,21 @@ def confirm_name(session: Session, act: Actor, *, round_id: str, shown: str, tit
         raise Conflict(NEEDS_COLLEAGUE_MESSAGE)
     evidence = {**build_actor_evidence(act, authority), "prepared": prepared}
     store_signed_name(session, act, round_id, current, evidence)
+
+
+def _confirm_signer_name(session: Session, act: Actor, view: RoundView, line: RollLine, name: str) -> None:
+    if not view.accepts_names:
+        raise Conflict(_TOO_LATE_MESSAGE)
+    if (correction := find_own_correction(session, act, view, line.member_id)) is None:
+        return
+    signoff, corrected = correction
+    if name != corrected:
+        raise StaleDataError(
+            msg("The association has corrected your name again. Check it before confirming.")
+        )
+    authority = require_live_seat(session, act, Permission.signoff_place, binding=False)
+    names = {"answer": signoff.evidence_digest, "earlier_name": signoff.answered_by, "signer_name": name}
+    store_signed_name(session, act, view.id, line, {**build_actor_evidence(act, authority), **names})
 
 
 def prepare_name(session: Session, act: Actor, *, round_id: str, shown: str) -> None:
@@ -125,7 +147,7 @@ def _require_confirmable(view: RoundView, current: RollLine, shown: str) -> None
     if shown != digest_name(view, current):
         raise StaleDataError(NAME_CHANGED_MESSAGE)
     if not view.accepts_names:
-        raise Conflict(msg("The names in this letter can no longer be changed."))
+        raise Conflict(_TOO_LATE_MESSAGE)
 
 
 def store_signed_name(
@@ -149,7 +171,8 @@ def store_signed_name(
 def list_confirmations(session: Session, view: RoundView) -> dict[str, list[Mapping[str, Any]]]:
     """Return, by member ID, the evidence of each name that was confirmed apart from an answer, oldest first.
 
-    Each also has the ``earlier_name`` that it replaced. The caller checks access.
+    Each also has the ``earlier_name`` that it replaced. That of a signer's name has the ``signer_name``, and
+    the `evidence_digest` of the ``answer``, and is omitted once that is replaced. The caller checks access.
     """
     query = sa.select(SignedName).where(SignedName.round_id == view.id).order_by(SignedName.number)
     lines: dict[str, RollLine] = {}
@@ -157,6 +180,10 @@ def list_confirmations(session: Session, view: RoundView) -> dict[str, list[Mapp
     for row in session.scalars(query).all():
         earlier = lines.get(row.member_id) or get_roll_line(session, view.id, row.member_id)
         lines[row.member_id] = replace(earlier, **row.spelling)
+        if "answer" in row.evidence:
+            latest = tally.get_latest_answers_for(session, view.id, [row.member_id]).values()
+            if row.evidence["answer"] not in {answer.evidence_digest for answer in latest}:
+                continue
         if "signoff" not in row.evidence and "proposed" not in row.evidence:
             # A copy from the previous supplement brings its own earlier name.
             evidence = {"earlier_name": format_name(view, earlier), **row.evidence}
@@ -167,13 +194,27 @@ def list_confirmations(session: Session, view: RoundView) -> dict[str, list[Mapp
 def request_name_confirmation(session: Session, act: Actor, *, round_id: str, member_id: str) -> None:
     """Email the company's signers if it has a name to confirm, once for each name.
 
-    Under the two-person rule, those who can prepare it are emailed too.
+    Under the two-person rule, those who can prepare it are emailed too. A signer's corrected name is sent
+    only to the address that signed.
     """
     view = build_round_view(session, db.lock_row_shared(session, Round, round_id))
     db.lock_row_readonly(session, RollEntry, round_id, member_id)  # Wait for an answer that is being stored.
     if line := find_name_to_confirm(session, view, member_id):
         permission = Permission.answer_prepare if has_two_person_rule(session) else Permission.signoff_place
         _email_name(session, act, view, line, POLICY[permission].roles)
+    if correction := find_signer_to_confirm(session, view, member_id):
+        signoff, name = correction
+        emails.notify_members(
+            session,
+            act,
+            template="signoffs/name_corrected",
+            round_=view,
+            member_ids=[member_id],
+            roles=(Role.signatory,),
+            only_to=signoff.act["evidence"]["signature_request"]["sent_to"],
+            about=digest_of([signoff.id, signoff.answered_by, name])[-16:],
+            context={"new_name": name, "signed_as": signoff.answered_by},
+        )
 
 
 def _email_name(

@@ -2,7 +2,8 @@
 
 A form's ``earlier`` field names the company's earlier consents that its page took into account: their digest,
 or `UNSEEN` for a link without a code, which shows neither those nor the works list, a declared job title,
-a colleague's prepared answer, another person's name to print or the sentence that features the company.
+a colleague's prepared answer, a corrected name, another person's name to print or the sentence that features
+the company.
 """
 
 from __future__ import annotations
@@ -34,6 +35,7 @@ from portal.signoffs.answers.entry import (
 from portal.signoffs.answers.featured import find_featured_sentence
 from portal.signoffs.answers.history import (
     get_earlier_consents,
+    get_last_corrected_name,
     get_last_english_title,
     get_last_latin_name,
     get_last_printed_person,
@@ -99,7 +101,7 @@ def check_link_answer(
     )
     approves = answer["decision"] in APPROVALS
     name = link.name
-    if not name and (approves or answer.get("signer_name", "").strip()):
+    if (approves and not name) or answer.get("signer_name", "").strip():
         name = parse_signer_name(answer.get("signer_name", ""))
     is_title_optional = link.may_have_title or may_have_signed(view, is_supporter=link.for_supporter)
     if approves and (needs_title or not (link.name and is_title_optional)) and not title.strip():
@@ -203,6 +205,8 @@ def _needs_confirmation(
     if earlier != UNSEEN:
         return False
     if is_outdated_suggestion(session, act, title) or find_overruled_answer(session, view, member_id, answer):
+        return True
+    if not answer.get("signer_name", "").strip() and get_last_corrected_name(session, act, member_id):
         return True
     if _has_unseen_details(session, act, view, member_id, title, answer) or _would_be_featured(
         session, view, member_id, answer

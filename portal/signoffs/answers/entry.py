@@ -153,13 +153,15 @@ def confirm_entry(
     consents: Consents | None,
     authority: Mapping[str, Any] | None,
     *,
-    title: str = "",
+    title: str,
+    name: str,
 ) -> dict[str, Any] | None:
     """Return the ``signer`` and ``logo`` to record with a sign-off, or None if nothing is to be printed.
 
     *shown* is the digest of the displayed entry; if it is empty, none was displayed. A joint issuer's signer
     is then still recorded, as the consent wording says. Raises `StaleDataError` if the entry has changed.
-    An entered *title* replaces the account's, which keeps its translations if it is the same.
+    An entered *title* replaces the account's, which keeps its translations if it is the same. *name* is the
+    one that a requested signer signs under.
     """
     is_agreed = bool(shown) or act.member_id in list_issuer_ids(frame)
     if not is_agreed or consents is None or consents.naming is Naming.unnamed:
@@ -167,8 +169,8 @@ def confirm_entry(
     entry = build_own_entry(session, act, frame=frame)
     if shown and entry.digest != shown:
         raise StaleDataError(ENTRY_CHANGED_MESSAGE)
-    if act.grant is not None and act.grant.needs_name:  # The signer has just entered it.
-        entry = replace(entry, signer=get_printed_signer(frame, act.member_id or "", act.person_name))
+    if act.grant is not None:  # The signer may have just entered it.
+        entry = replace(entry, signer=get_printed_signer(frame, act.member_id or "", name))
     if act.grant is not None and authority is not None:
         title = authority["basis"]
     if title and title not in entry.title.values():
@@ -299,6 +301,8 @@ def describe_signer(signoff: SignoffView, frame: Mapping[str, Any], zone: str) -
             "name": _if_printable(person["name"]),
             "title": _clean_title({"und": person["office"]}),
         }
+    if signer and signoff.confirmed_name and not signoff.printed_entry.get("is_other_person"):
+        signer = {**signer, "name": _if_printable(signoff.confirmed_name)}
     if not signer or not signer["name"]:
         return None
     has_signature_line = frame.get("layout", 0) >= 8 and signoff.member_id in list_issuer_ids(frame)

@@ -9,6 +9,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.core.actor import Actor
 from portal.signoffs import tally
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.consents import fit_consents
@@ -110,6 +111,15 @@ def get_recorded_job_title(session: Session, letter_id: str, member_id: str, nam
         person = row.act.get("recorded", {}).get("said_by")
         if person and "".join(person["name"].split()) == "".join(name.split()):
             return str(person["office"] or "")
+    return ""
+
+
+def get_last_corrected_name(session: Session, act: Actor, member_id: str) -> str:
+    """Return the correction with which the actor last signed when asked under the same name, or ""."""
+    for (document,) in _query_own_approvals(session, member_id, act.person_id) if act.grant else ():
+        name = str(document["evidence"]["person"]["name"])
+        if document.get("requested_name", name) == act.person_name:
+            return "" if name == act.person_name else name
     return ""
 
 

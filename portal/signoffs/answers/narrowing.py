@@ -21,6 +21,7 @@ from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.quorum.rules import LocalizedName
 from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
+from portal.signoffs.rounds.signed_names import apply_signer_names
 
 
 def narrow_signoff_rows(session: Session, rows: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
@@ -48,15 +49,16 @@ def narrow_signatures(
     """Apply to a round's answers, by company, any narrower naming or listing chosen before it was numbered.
 
     Each ``act`` and ``digest`` stays as signed. A joint issuer keeps its naming: see `find_issuer_conflict`.
+    The answers also get their signers' confirmed names.
     """
-    narrowed, issuer_ids = dict(answers), list_issuer_ids(view.frame)
+    narrowed, issuer_ids = apply_signer_names(session, view.id, answers), list_issuer_ids(view.frame)
     signed = {key: answer.consents for key, answer in answers.items() if answer.consents}
     for key, choices in _find_last_choices(session, view, signed).items():
         old = signed[key]
         new = narrow_consents(old.as_json(), fit_consents(choices, view.frame["addressee"]))
         naming = old.naming if key in issuer_ids else Naming(new["naming"])
         listing = Listing(new["listing"]) if old.listing else None
-        narrowed[key] = replace(answers[key], consents=replace(old, naming=naming, listing=listing))
+        narrowed[key] = replace(narrowed[key], consents=replace(old, naming=naming, listing=listing))
     return narrowed
 
 

@@ -64,6 +64,7 @@ class NewSignoff:
     ``authority`` comes from `require_live_seat`. ``evidence`` holds any of the optional arguments of
     `build_signoff_document`: ``prepared``, ``recorded``, ``after_number``, ``printed`` and ``voided``.
     For ``is_confirmed``, see `store_signoffs`. ``company_name`` is as in `submit_signoff`.
+    ``requested_name`` is the name that the signer corrected, if any.
     """
 
     round: RoundView
@@ -80,6 +81,7 @@ class NewSignoff:
     company_name: str | None = ""
     job_title: str = ""
     passages: Sequence[str] = ()
+    requested_name: str = ""
 
 
 def find_receipt_by_key(session: Session, line: RollEntry, key: str) -> ReceiptView | None:
@@ -205,6 +207,8 @@ def build_signoff_row(
         document["passages"] = list(new.passages)
     if new.job_title:
         document["job_title"] = new.job_title
+    if new.requested_name:
+        document["requested_name"] = new.requested_name
     return {
         "id": signoff_id,
         "round_id": view.id,

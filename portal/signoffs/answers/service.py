@@ -79,6 +79,7 @@ class _SignerEntry:
     latin_name: str | None
     english_title: str
     other_person: Mapping[str, Any]
+    name: str
 
 
 def submit_signoff(
@@ -112,8 +113,8 @@ def submit_signoff(
     the signer: see `parse_printed_person`. *company_name* is the displayed `digest_name`; None means the
     current name, and "" leaves a corrected name to be confirmed separately. *job_title* is recorded with an
     approval; without it, the letter prints the account's. *passages* are the digests of the passages that
-    the signer was told will stay in the letter. *signer_name* applies only if the request named nobody, and
-    an approval then requires it.
+    the signer was told will stay in the letter. *signer_name* corrects a requested signer's name for this
+    answer only. An approval requires it if the request named nobody.
 
     Raises `NotFound` if the member is not on the roll, `StaleDataError` if the displayed content has changed
     or *key* was used for a different answer, `Conflict` if the round no longer accepts answers, and
@@ -133,13 +134,17 @@ def submit_signoff(
         answer = replace(answer, consents=fit_corrections(session, row.revision_id, fitted))
         _require_same_answer(receipt.signoff, answer, None if printed_person is None else other)
         return receipt
-    if act.grant and act.grant.needs_name and (decision in APPROVALS or signer_name.strip()):
-        act = replace(act, person_name=parse_signer_name(signer_name))
+    name = act.person_name
+    if act.grant and (signer_name.strip() or (act.grant.needs_name and decision in APPROVALS)):
+        name = parse_signer_name(signer_name)
+    if act.grant and act.grant.needs_name:
+        act = replace(act, person_name=name)
     new = _validate_answer(session, act, row, line, answer, shown=shown, key=key)
-    signer = _SignerEntry(entry, job_title, latin_name, english_title, other)
+    signer = _SignerEntry(entry, job_title, latin_name, english_title, other, name)
     new = _add_signer_entry(session, act, new, signer, naming)
     new = replace(new, company_name=company_name, passages=passages if new.consents else ())
-    return record_signoff(session, act, new)
+    new = replace(new, requested_name="" if name == act.person_name else act.person_name)
+    return record_signoff(session, replace(act, person_name=name), new)
 
 
 def _validate_answer(
@@ -189,7 +194,9 @@ def _add_signer_entry(
     view, member_id = new.round, new.line.member_id
     is_printed = may_print_signer(view.frame, member_id, naming) and not signer.other_person
     title = parse_job_title(signer.job_title, is_printed=is_printed) if new.consents else ""
-    printed = confirm_entry(session, act, view.frame, signer.digest, new.consents, new.authority, title=title)
+    printed = confirm_entry(
+        session, act, view.frame, signer.digest, new.consents, new.authority, title=title, name=signer.name
+    )
     printed = add_latin_name(session, view, member_id, printed, signer.latin_name)
     printed = add_english_title(session, view, member_id, printed, signer.english_title)
     evidence = {**new.evidence, "printed": {**(printed or {}), **signer.other_person} or None}

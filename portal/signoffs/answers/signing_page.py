@@ -26,6 +26,7 @@ from portal.signoffs.answers.featured import FeaturedSentence, find_featured_sen
 from portal.signoffs.answers.history import (
     get_earlier_consents,
     get_job_title_in_any_case,
+    get_last_corrected_name,
     get_last_english_title,
     get_last_given_name,
     get_last_job_title,
@@ -39,6 +40,7 @@ from portal.signoffs.answers.preparation import (
     get_latest_prepared_answer,
     requires_two_people,
 )
+from portal.signoffs.answers.signer_names import Correction, find_own_correction
 from portal.signoffs.answers.unseen_changes import (
     UnseenChanges,
     get_changes_since_last_round,
@@ -120,6 +122,10 @@ class SigningPage:
     own: CompanyData | None = None
     next_round_id: str | None = None
     asks_name: bool = False
+    corrected_signer: Correction | None = None
+    """The reader's signature, if staff have since corrected their name."""
+    own_name: str = ""
+    """The name that an answer is recorded under, unless the signer corrects it."""
     is_copy: bool = False
     """Whether the reader is a colleague who is copied, and cannot answer."""
     has_left: bool = False
@@ -238,6 +244,10 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
         has_left=act.has_left,
         needs_name=bool(act.grant and act.grant.needs_name),
         next_round_id=latest.round.id if latest and latest.round.id != view.id else None,
+        own_name=act.person_name,
+        corrected_signer=find_own_correction(session, act, view, line.member_id)
+        if ballot.acts and not act.has_left
+        else None,
         asks_name=bool(
             ballot.acts and not act.has_left and find_name_to_confirm(session, view, line.member_id)
         ),
@@ -270,7 +280,11 @@ def _load_company_data(
     order = view.frame["order"]
     job_title, english_title = _suggest_titles(session, act, view, line.member_id, request)
     needs_name = bool(act.grant and act.grant.needs_name)
-    given_name = get_last_given_name(session, line.member_id, act.person_id) if needs_name else ""
+    given_name = (
+        get_last_given_name(session, line.member_id, act.person_id)
+        if needs_name
+        else get_last_corrected_name(session, act, line.member_id)
+    )
     own = CompanyData(
         ballot=ballot,
         submission=submission,
@@ -283,7 +297,7 @@ def _load_company_data(
         supplement_round_id=find_signed_supplement(session, view, line.member_id),
         job_title=job_title,
         english_title=english_title,
-        latin_name=get_last_latin_name(session, view.letter_id, line.member_id, signer or given_name),
+        latin_name=get_last_latin_name(session, view.letter_id, line.member_id, given_name or signer),
         given_name=given_name,
         featured=find_featured_sentence(session, view.campaign_id, view.frame, document, line.member_id)
         if is_open
@@ -354,6 +368,7 @@ def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:
         and not (link.is_copy or has_left or _joined_by_signing(session, view, line)),
         has_left=has_left,
         needs_name=not link.name,
+        own_name=link.name,
         is_copy=link.is_copy,
     )
 

@@ -318,11 +318,13 @@ class LiftReservationForm(DisplayBoundForm):
 
 
 class ConfirmNameForm(DisplayBoundForm):
-    """Confirmation of a corrected company name. ``shown`` is its digest."""
+    """Confirmation of a corrected company name, whose digest is ``shown``, or of the signer's own."""
 
     permission = Permission.signoff_place
     shown = HiddenField(name="company_name")  # As in `SignoffForm`, so that a link's code page passes it on.
     title = StringField(_l("Your job title"), render_kw={"autocomplete": "organization-title"})
+    signer_name = HiddenField()
+    is_signer = BooleanField(_l("I am the person who signed"))
 
 
 class SupporterNameForm(ConfirmNameForm):

@@ -92,6 +92,8 @@ def describe_receipt_answer(receipt: Mapping[str, Any], language: str) -> list[t
     if recorded:
         staff = dict.fromkeys(recorded[part]["person"]["name"] for part in ("entered", "confirmed"))
         lines.append((msg("Recorded by staff"), f"{', '.join(staff)} {_format_time(at, language)}"))
+    if "requested_name" in act:
+        lines.append((msg("Name in the request"), act["requested_name"]))
     if printed := format_printed_person(act):
         declared = msg(
             "%(person)s (declared by %(actor)s, not verified)", person=printed, actor=person["name"]
@@ -154,8 +156,9 @@ def describe_receipt_authority(receipt: Mapping[str, Any], language: str) -> lis
 
 
 def describe_name_confirmation(evidence: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
-    """Return (label, value) rows for a company's earlier name, and who confirmed its correction and how."""
-    earlier = (msg("Previous name"), str(evidence["earlier_name"]))
+    """Return (label, value) rows for an earlier name, and who confirmed its correction and how."""
+    label = msg("Signer’s previous name") if "signer_name" in evidence else msg("Previous name")
+    earlier = (label, str(evidence["earlier_name"]))
     if "proposal" in evidence:  # Version 0.5 took a proposal in place of a confirmation.
         note = msg("Proposed through an invitation link, and not confirmed by the signer")
         return [earlier, (msg("Corrected name"), note.render(language))]
@@ -164,6 +167,7 @@ def describe_name_confirmation(evidence: Mapping[str, Any], language: str) -> li
     details = describe_receipt_authority({"act": act}, language)
     return [
         earlier,
+        *([(msg("Signer’s corrected name"), evidence["signer_name"])] if "signer_name" in evidence else ()),
         (msg("Corrected name confirmed by"), confirmed),
         *((msg("%(label)s (name confirmation)", label=label), value) for label, value in details),
     ]

@@ -1,4 +1,4 @@
-"""Apply corrected company names to a roll, which itself never changes. Nothing here checks access.
+"""Apply corrected names to a roll and its answers, which never change. Nothing here checks access.
 
 A company's *current* name is the one in the member list. Its *signed* name is the last one that it answered
 under or confirmed, and is what the letter prints. A signed name shows that the company has answered, so a
@@ -7,7 +7,7 @@ link without a code may show only the current one.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -17,7 +17,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.members import service as members
 from portal.members.dto import original_language
-from portal.signoffs.dto import RollLine
+from portal.signoffs.dto import RollLine, SignoffView
 from portal.signoffs.models import SignedName
 from portal.signoffs.rounds.queries import get_roll
 
@@ -47,6 +47,18 @@ def apply_signed_names(session: Session, round_id: str, lines: Sequence[RollLine
     )
 
 
+def apply_signer_names(
+    session: Session, round_id: str, answers: Mapping[str, SignoffView]
+) -> dict[str, SignoffView]:
+    """Return a round's answers, by company, with the corrected names that their signers have confirmed."""
+    applied = dict(answers)
+    for row in _query_signed_names(session, round_id) if answers else ():
+        answer = answers.get(row.member_id)
+        if answer and row.evidence.get("answer") == answer.evidence_digest:
+            applied[row.member_id] = replace(answer, confirmed_name=row.evidence["signer_name"])
+    return applied
+
+
 def get_current_line(session: Session, round_id: str, line: RollLine) -> RollLine:
     """Return *line* with the name to answer under. A supporter's is the last one that staff accepted."""
     if line.is_supporter:
@@ -61,5 +73,5 @@ def get_signed_roll(session: Session, round_id: str, *, supporters: bool = False
 
 @db.batched_query("round_id")
 def _query_signed_names() -> sa.Select[Any]:
-    query = sa.select(SignedName.round_id, SignedName.member_id, SignedName.spelling)
+    query = sa.select(SignedName.round_id, SignedName.member_id, SignedName.spelling, SignedName.evidence)
     return query.order_by(SignedName.number)

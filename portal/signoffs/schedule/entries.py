@@ -171,13 +171,13 @@ def _lists_works(signoff: SignoffView) -> bool:
 
 
 def _digest_entry(line: RollLine, signoff: SignoffView, works: Collection[str]) -> list[str]:
-    """Return the digests of the naming, printed details, works and company name."""
+    """Return the digests of the naming, printed details, works and corrected names."""
     consents = signoff.consents.as_json() if signoff.consents else {}
     parts = (
         consents.get("naming"),
         [signoff.printed_entry, signoff.recorded and signoff.recorded["said_by"]],
         [consents.get("listing"), hashlib.sha256("".join(works).encode()).hexdigest()] if works else None,
-        [line.names, line.legal_name],
+        [line.names, line.legal_name, *filter(None, [signoff.confirmed_name])],
     )
     return [digest_of(part)[:_DIGEST_LENGTH] for part in parts]
 

@@ -359,7 +359,9 @@ def _prepare_form(page: SigningPage, form: SignoffForm) -> None:
         ]
     if page.needs_name:
         form.signer_name.flags.required = True
-        form.signer_name.data = form.signer_name.data or (page.own.given_name if page.own else "")
+    # A link can neither show nor clear an earlier correction.
+    if page.own and (page.needs_name or form.signer_name.data is None or form.earlier.data == UNSEEN):
+        form.signer_name.data = (form.signer_name.data or "").strip() or page.own.given_name
     if page.own and form.entered_latin_name is None:
         form.latin_name.data = page.own.latin_name
     if page.own and form.entered_person is None:

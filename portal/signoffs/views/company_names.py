@@ -1,4 +1,4 @@
-"""The page on which a company that has signed confirms its corrected name."""
+"""The page on which a company that has signed confirms its corrected name, or its signer's."""
 
 from __future__ import annotations
 
@@ -9,12 +9,13 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.actor import require_permission
-from portal.core.errors import NotFound, PortalError
+from portal.core.errors import FieldError, NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission, Role
 from portal.members import service as members
 from portal.signoffs import service
 from portal.signoffs.answers import company_names, preparation
+from portal.signoffs.answers.signer_names import find_own_correction
 from portal.signoffs.answers.signing_page import load_signing_page
 from portal.signoffs.dto import RollLine
 from portal.signoffs.forms.answers import ConfirmNameForm, SupporterNameForm
@@ -26,6 +27,11 @@ from portal.signoffs.views.base import bp, refresh_shown_field
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.responses import flash_and_redirect
+
+_NOT_SIGNER_MESSAGE = msg(
+    "Only the person who signed can confirm the name. If that was someone else, their name stays unless you "
+    "sign the letter yourself."
+)
 
 
 @bp.app_template_global("current_issuer_names")
@@ -47,19 +53,23 @@ def confirm_name(round_id: str) -> ResponseReturnValue:
     may_prepare = needs_two_people and act.grant is None
     if not may_prepare:
         require_permission(act, Permission.signoff_place, member_id=act.member_id, to_look=True)
-    if form.validate_on_submit():
-        with form.catch_errors(PortalError, excluding=NotFound, inline=False):
-            message = _submit(form, round_id, to_prepare=may_prepare and request.form.get("do") == "prepare")
-            return flash_and_redirect(message, "signoffs.sign", round_id=round_id)
     lines = db.fetch(company_names.load_names, round_id, ballot.line)
     signed, current = (company_names.format_name(ballot.round, line) for line in lines)
-    if signed == current:
+    if form.validate_on_submit():
+        with form.catch_errors(PortalError, excluding=NotFound, inline=False):
+            if form.signer_name.data and signed == current and not form.is_signer.data:
+                raise ValidationError([FieldError("is_signer", _NOT_SIGNER_MESSAGE)])
+            message = _submit(form, round_id, to_prepare=may_prepare and request.form.get("do") == "prepare")
+            return flash_and_redirect(message, "signoffs.sign", round_id=round_id)
+    correction = db.read(find_own_correction, act, ballot.round, ballot.line.member_id)
+    form.signer_name.data = correction[1] if correction else ""
+    if signed == current and not (correction or form.problems):
         return redirect(url_for("signoffs.sign", round_id=round_id), 303)
     digest = company_names.digest_name(ballot.round, lines[1])
     refresh_shown_field(form, digest, company_names.NAME_CHANGED_MESSAGE)
     prepared = db.read(preparation.find_name_preparer, act, round_id, digest)
     may_sign = act.may(Permission.signoff_place)
-    confirms = may_sign and (prepared is not None or not needs_two_people)
+    confirms = may_sign and (prepared is not None or not needs_two_people or signed == current)
     signers = db.fetch(list_round_recipients, round_id, [ballot.line.member_id], Role.signatory)
     has_other_signer = not may_sign or len(signers.get(ballot.line.member_id, ())) > 1
     if not form.title.data and (own := db.read(load_signing_page, act, source=round_id).own):
@@ -69,12 +79,15 @@ def confirm_name(round_id: str) -> ResponseReturnValue:
         round=ballot.round,
         signed=signed,
         current=current,
+        correction=correction,
         form=form,
         preparer=prepared["person"]["name"] if prepared else "",
         confirms=confirms,
         prepares=may_prepare and has_other_signer and not confirms,
         awaits_colleague=may_sign and not confirms and not form.problems,
-        asks_title=act.grant is not None and (request.method == "POST" or not act.authority),
+        asks_title=act.grant is not None
+        and signed != current
+        and (request.method == "POST" or not act.authority),
     )
     return page, form.status_code
 
@@ -107,8 +120,16 @@ def _submit(form: ConfirmNameForm, round_id: str, *, to_prepare: bool) -> LazyMe
     if to_prepare:
         db.run(company_names.prepare_name, current_actor(), round_id=round_id, shown=shown)
         return msg("Your company’s signer has been asked to confirm the name.")
-    db.run(company_names.confirm_name, form.verify_step_up(), round_id=round_id, shown=shown, title=title)
-    return msg("Company name confirmed.")
+    name = (form.signer_name.data or "") if form.is_signer.data else ""
+    db.run(
+        company_names.confirm_name,
+        form.verify_step_up(),
+        round_id=round_id,
+        shown=shown,
+        title=title,
+        signer_name=name,
+    )
+    return msg("Name confirmed.") if name else msg("Company name confirmed.")
 
 
 @bp.app_template_global("roll_member_ids")

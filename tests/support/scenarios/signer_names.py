@@ -1,0 +1,76 @@
+"""A letter that prints its signers, sent to Acme's contact, Jane Smith."""
+
+import json
+from dataclasses import replace
+from datetime import UTC, datetime
+
+import lxml.html
+
+from portal import db
+from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
+from portal.letters.issuance import snapshot
+from portal.letters.preflight.service import check_round
+from portal.members import service as members
+from portal.signoffs.rounds.freezing import preview_issuance
+from tests.sending.link_visitor import JANE, Visitor
+from tests.support.scenarios.office import LINES
+from tests.support.scenarios.renames import run_jobs
+from tests.support.scenarios.status_page import ACME
+from tests.support.sessions import client_for
+
+ANSWER = {"title": "Counsel", "naming": "public"}
+
+
+class SignerNames:
+    lines = LINES
+
+    def __init__(self, app, office):
+        self.app, self.office, self.member_id = app, office, office.members[ACME]
+        member = self.get_member()
+        row = replace(members.MemberRow.from_view(member), contact_email=JANE, contact_name="Jane Smith")
+        db.run(members.edit_member, office.staff, member_id=member.id, row=row, shown=member.digest)
+        self.round = office.send(letter_options=LetterOptions(signatories=SignatoryStyle.signers))
+        self.name_path = f"/rounds/{self.round.id}/name"
+
+    def get_member(self):
+        return db.fetch(members.load_member, self.member_id)
+
+    def run_jobs(self):
+        run_jobs(datetime.now(UTC))
+
+    def sign(self, **fields):
+        return Visitor(self.app).press("Approve and sign", **ANSWER, **fields).enter_code("Confirm and sign")
+
+    def submit(self, path, field, **changes):
+        """As staff, submit the page's form that has *field*, then run the jobs that follow."""
+        client = client_for(self.app, self.office.staff.person_id)
+        form = next(one for one in lxml.html.fromstring(client.get(path).text).forms if field in one.inputs)
+        assert client.post(form.action or path, data=dict(form.form_values()) | changes).status_code == 303
+        self.run_jobs()
+
+    def correct(self, name):
+        page = client_for(self.app, self.office.staff.person_id).get(f"/members/{self.member_id}")
+        (path,) = lxml.html.fromstring(page.text).xpath("//a[contains(@href, '/people/correct')]/@href")
+        self.submit(path, "email", name=name)
+
+    def list_receipts(self):
+        return [*map(json.loads, self.office.column("SELECT act FROM signoff ORDER BY id"))]
+
+    def list_warnings(self):
+        """Return what the officer is told about names that await confirmation."""
+        house = self.app.extensions["rensho-house"]
+        findings = db.read(check_round, self.office.staff, round_id=self.round.id, house=house)
+        return [finding.message.render("en") for finding in findings if finding.code == "renamed"]
+
+    def preview(self):
+        """Return the signer whom the letter would print for Acme, and the certificate's rows by label."""
+
+        def build(session, act):
+            frozen = preview_issuance(session, act, round_id=self.round.id)
+            return snapshot.build_reviewed_record(session, act, frozen, self.app.extensions["rensho-house"])[
+                0
+            ]
+
+        record = db.read(build, self.office.staff)
+        (entry,) = record["signatories"]["named"]
+        return entry["signer"]["name"], dict(record["counted"]["answers"][self.member_id]["evidence"])
