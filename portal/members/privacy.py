@@ -62,8 +62,9 @@ def count_invitations(session: Session, emails: Collection[str]) -> int:
 
 
 def list_unaccepted_invitations(session: Session) -> Sequence[Invitation]:
-    """Return the invitations that nobody accepted, newest first. The caller must check permissions."""
-    query = sa.select(Invitation).where(Invitation.state != InvitationState.accepted)
+    """Return the invitations of people who accepted none, newest first. The caller checks permissions."""
+    joined = sa.select(Invitation.email_key).where(Invitation.state == InvitationState.accepted)
+    query = sa.select(Invitation).where(Invitation.email_key.not_in(joined))
     return session.scalars(query.order_by(Invitation.id.desc())).all()
 
 

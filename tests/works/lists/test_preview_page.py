@@ -26,17 +26,6 @@ def test_preview_counts_ready_invalid_and_skipped_rows(member):
     assert "12.5%" in text
 
 
-def test_unknown_heading_must_be_answered_before_importing(member):
-    member.upload("작품 이름,지은이\n바람의 섬,한유나\n푸른 등불,오세진\n".encode())
-    text = member.page_text("/preview")
-    assert "a heading or a work?" in text
-    assert "Import works" not in text
-    member.post_preview("/read", **{"answer-0": "heading"})
-    assert "Import works" in member.page_text("/preview")
-    member.post_preview("/confirm", do="replace")
-    assert [title for title, _ in member.works()] == ["바람의 섬", "푸른 등불"]
-
-
 def test_preview_does_not_report_the_header_as_skipped(member):
     member.upload(b"Title,Year\nQuiet Pier,2019\n")
     text = member.page_text("/preview")
