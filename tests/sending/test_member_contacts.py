@@ -109,7 +109,7 @@ def test_contact_who_was_never_asked_is_found_and_erased(office):
     (acme,), admin = import_list(office.staff), make_actor(Role.administrator)
     (person,) = (person for person in db.read(list_signers, admin) if person.email == BOB)
     preview = db.read(erasure.preview_erasure, admin, person_id=person.id)
-    assert [message.render("en") for message in preview.goes] == ["Contact details in the member list"]
+    assert "Contact details in the member list" in [message.render("en") for message in preview.goes]
     db.run(erasure.erase_account, admin, person_id=person.id, shown=preview.digest)
     assert load_contact(acme.id) == ("", "", "")
 

@@ -120,6 +120,8 @@ def test_pasted_table_is_previewed_then_signed(site, round_id, link, signed_titl
     page = link.press("Approve and sign", works_titles=table, **ANSWER).enter_code("Continue")
     assert "Your answer has not been sent yet." in page.text
     assert get_answer(site, round_id) is None
+    if table != TABLE:
+        page = page.press("It is a work")
     assert "Your list has 2 works." in page.press(SIGN_UPLOAD).text
     assert signed_titles() == ["Snu", "Moon"]
 

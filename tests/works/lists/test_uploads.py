@@ -80,7 +80,7 @@ def member(app, scenario):
 def test_corrected_column_mapping_is_saved_for_next_upload(member):
     table = "件名,メモ\n霧,塩\n潮騒,塔\n".encode()
     assert member.upload(table).status_code == 303
-    assert member.preview().upload.rows == 3  # no heading is recognized, so the first row is data
+    assert member.preview().upload.rows == 2  # no heading is recognized, so the first row awaits an answer
     assert member.post_preview("/read", head="0").status_code == 303
     assert [row.title for row in member.preview().sample] == ["霧", "潮騒"]
     assert "Best guess" in member.page_text("/preview")
