@@ -7,7 +7,7 @@ both. A job that only a person can do has no ``by_program``.
 
 import pytest
 
-from tests.defaults.jobs import api_defaults, editions, hidden_rows, names, roll
+from tests.defaults.jobs import accounts, api_defaults, editions, headings, hidden_rows, names, roll
 
 JOBS = [
     editions.SendWithCopy,
@@ -24,7 +24,11 @@ JOBS = [
     api_defaults.ImportDoubtfulLine,
     # Exports and salts
     # Restoring
-    # Accounts
+    accounts.ReplaceAuthenticator,
+    accounts.ReplaceRecoveryCodes,
+    accounts.InviteAllAfterRevoking,
+    accounts.EraseInvitedStaff,
+    headings.UploadUnknownHeading,
 ]
 
 
