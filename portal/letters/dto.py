@@ -97,7 +97,7 @@ class IssueView:
         """Whether the recipient edition discloses more than the public one. True if either is not loaded."""
         if len(self.editions) < 2:
             return not self.is_statement
-        if self.editions[0].projection["layout"] >= 14:  # Their salts always differ.
+        if "edition_salt" in self.editions[0].projection:  # Their salts always differ.
             return any(view.projection.get("confidential") for view in self.editions)
         first, second = ({**view.projection, "edition": None} for view in self.editions)
         return first != second

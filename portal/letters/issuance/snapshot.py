@@ -123,6 +123,7 @@ def _build_draft(
         counted=build_vote_summary(session, act, frozen, works, letter.languages, supporters),
         supporters=_build_supporters(supporters, frozen, zone),
     )
+    full["redacted"] = {"salted": True}  # In every layout: see `records.derive_edition_salt`.
     if "supplements" in frozen.frame:
         full["supplements"] = queries.describe_supplemented_letter(session, frozen.frame["supplements"])
     if numbers := {

@@ -232,9 +232,9 @@ def project_record(
     The CSV is empty if the letter has no schedule. Raise `ValueError` unless *works* are those that the
     full record was built with.
 
-    From layout 9, a recipient edition that differs from the public one has ``confidential``. The public one
-    never says whether they differ. From layout 14, the projection and the CSV hold the edition's own salt,
-    so that their digests in the log confirm no guess and never equal those of the other edition.
+    The projection and the CSV hold the edition's own salt, if it has one, so that their digests in the log
+    confirm no guess and never equal those of the other edition. With a salt, or from layout 9, a recipient
+    edition that differs from the public one has ``confidential``. The public one never says so.
     """
     edition = edition if edition in list_editions(full) else EditionKind.public
     schedule_summary = full["schedule"]
@@ -242,11 +242,12 @@ def project_record(
     if digest_bytes(schedule) != schedule_summary["digest"] if schedule_summary else works:
         raise ValueError("these are not the works of the record")
     projection, edition_schedule = _project(full, edition, works, schedule)
-    if full["layout"] >= 9 and edition is EditionKind.addressee:
+    salt = derive_edition_salt(full, edition)
+    if (salt or full["layout"] >= 9) and edition is EditionKind.addressee:
         public, _ = _project(full, EditionKind.public, works, schedule)
         if {**public, "edition": edition.value} != projection:
             projection["confidential"] = True
-    if salt := derive_edition_salt(full, edition):
+    if salt:
         projection["edition_salt"] = salt
         if schedule_summary:
             edition_schedule = add_salt(edition_schedule, salt)
@@ -256,7 +257,7 @@ def project_record(
 
 def editions_differ(full: Mapping[str, Any], works: Sequence[ScheduledWork]) -> bool:
     """Return True if the recipient edition discloses more than the public one. A statement's never does."""
-    if full["layout"] >= 9:
+    if full["layout"] >= 9 or derive_edition_salt(full, EditionKind.addressee):
         return "confidential" in project_record(full, EditionKind.addressee, works)[0]
     first, second = ({**project_record(full, edition, works)[0], "edition": None} for edition in EditionKind)
     return first != second

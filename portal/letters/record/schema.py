@@ -311,8 +311,11 @@ def compute_commitment(full: Mapping[str, Any]) -> str:
 
 
 def derive_edition_salt(full: Mapping[str, Any], edition: EditionKind) -> str | None:
-    """Return an edition's own 128-bit salt, which reveals nothing of the other's. None before layout 14."""
-    if full["layout"] < 14:
+    """Return an edition's own 128-bit salt, which reveals nothing of the other's.
+
+    Return None for a record of a layout before 14 that was numbered before release 2.0.
+    """
+    if full["layout"] < 14 and not full.get("redacted", {}).get("salted"):
         return None
     return hmac.new(full["salt"].encode(), edition.encode(), "sha256").hexdigest()[:32]
 

@@ -8,9 +8,9 @@ from types import SimpleNamespace
 import pytest
 
 from portal.core.digest import canonical_json, digest_bytes, digest_of
-from portal.letters.dto import EditionView
+from portal.letters.dto import EditionView, IssueView
 from portal.letters.issuance.service import _build_log_payload
-from portal.letters.record.editions import project_record
+from portal.letters.record.editions import editions_differ, project_record
 from portal.letters.record.schedule import build_schedule_workbook, read_schedule
 from portal.letters.record.schema import EditionKind, ExhibitRecord, build_full_record
 from portal.signoffs.rounds.frame import redact_frame
@@ -156,7 +156,20 @@ def test_salt_is_in_neither_the_rows_nor_the_workbook():
     assert build_schedule_workbook(salted, AT) == build_schedule_workbook(plain, AT)
 
 
-def test_record_of_an_earlier_layout_is_logged_as_before():
+@pytest.mark.parametrize("layout", [3, 8, 13])
+@pytest.mark.parametrize("differ", [True, False])
+def test_salts_do_not_make_the_editions_of_an_earlier_layout_differ(layout, differ):
+    signatories = SIGNATORIES[: 2 if differ else 1]
+    full = build_full_record(make_letter_content(len(signatories)), signatories, WORKS[:1], salt="5a" * 32)
+    full |= {"layout": layout, "redacted": {"salted": True}}
+    projections = [project_record(full, edition, WORKS[:1])[0] for edition in EditionKind]
+    assert len({projection["edition_salt"] for projection in projections}) == 2
+    assert editions_differ(full, WORKS[:1]) is differ
+    issue = SimpleNamespace(editions=[SimpleNamespace(projection=one) for one in projections])
+    assert IssueView.editions_differ.fget(issue) is differ
+
+
+def test_record_that_was_numbered_without_a_salt_is_logged_as_before():
     full, works = build_record()
     outputs = build_outputs({**full, "layout": 13}, works)
     assert outputs["log"]["revision"] == full["revision"]["digest"]
