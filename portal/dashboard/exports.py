@@ -22,6 +22,7 @@ from portal.dashboard.answers import LastAnswer, list_last_answers
 from portal.dashboard.company_table import list_late_rounds, load_all_companies
 from portal.dashboard.filters import get_answer
 from portal.dashboard.last_contact import LastContact
+from portal.dashboard.listings import apply_listings, map_listings
 from portal.dashboard.progress import BoardRow
 from portal.drafting import service as drafting
 from portal.evidence import service as evidence
@@ -297,7 +298,7 @@ def request_campaign_export(
 
 
 def make_campaign_export_handler(files: TempFileStore) -> TaskHandler:
-    """Return the export task's handler. It uses the requester's rights and loads one works list at a time."""
+    """Return the export task's handler. It uses the requester's rights."""
 
     def export_tables(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         progress.step(0)
@@ -335,18 +336,12 @@ def _collect_files(
     }
     if supporters := write_supporters_csv(session, act, campaign_id=campaign_id):
         paths["supporters.csv"] = lambda: supporters
-    submissions = works.get_latest_submissions(session, campaign_id)
-    names = members.member_names(session, list(submissions))
-    for number, (member_id, submission) in enumerate(sorted(submissions.items()), start=1):
-        name = archive.sanitize_file_name(f"{number:03d}-{names.get(member_id, {}).get('en', '')}")
-        paths[f"works/{name}.csv"] = partial(
-            _write_works_csv, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission.id
-        )
-    sheets = {}
+    sheets, answers = {}, []
     for letter in drafting.list_letters(session, act, campaign_id=campaign_id):
         if not letter.supplements:
             status = progress.get_letter_status(session, act, board.campaign, letter)
             if status.round:
+                answers += list_last_answers(session, act, status)
                 name = (
                     archive.sanitize_file_name(status.issue.reference)
                     if status.issue
@@ -361,6 +356,19 @@ def _collect_files(
                     letter_id=letter.id,
                     style=style,
                 )
+    submissions = works.get_latest_submissions(session, campaign_id)
+    names = members.member_names(session, list(submissions))
+    listings = map_listings(session, answers) if submissions else {}
+    for number, (member_id, submission) in enumerate(sorted(submissions.items()), start=1):
+        name = archive.sanitize_file_name(f"{number:03d}-{names.get(member_id, {}).get('en', '')}")
+        paths[f"works/{name}.csv"] = partial(
+            _write_works_csv,
+            act,
+            listings,
+            campaign_id=campaign_id,
+            member_id=member_id,
+            submission_id=submission.id,
+        )
     paths[archive.README] = _build_readme(board, sheets, paths, act.language).encode
     return paths
 
@@ -393,9 +401,8 @@ def _build_readme(
         "supporters.csv": msg("Supporters of all the campaign’s letters."),
         "exhibits.csv": msg("Details of the exhibits, without their files."),
         "works/": msg(
-            "Each company’s latest works list. The Listing column is the list’s own limit, which the "
-            "signer’s choices can narrow: a work marked “public” may not be public. A sealed letter’s "
-            "schedule shows what it disclosed."
+            "Each company’s latest works list, with the listing that its owners’ signatures now allow. A "
+            "work that no signature covers is withheld."
         ),
     }
     lines = [
@@ -411,7 +418,14 @@ def _build_readme(
     return "\n\n".join(lines) + "\n"
 
 
-def _write_works_csv(act: Actor, *, campaign_id: str, member_id: str, submission_id: str) -> bytes:
+def _write_works_csv(
+    act: Actor,
+    listings: Mapping[tuple[str, str], works.WorkListing],
+    *,
+    campaign_id: str,
+    member_id: str,
+    submission_id: str,
+) -> bytes:
     rows = db.read(
         works.get_submitted_rows,
         act,
@@ -419,4 +433,4 @@ def _write_works_csv(act: Actor, *, campaign_id: str, member_id: str, submission
         member_id=member_id,
         submission_id=submission_id,
     )
-    return spreadsheet_export.write_csv(rows, act.language)
+    return spreadsheet_export.write_csv(apply_listings(rows, member_id, listings), act.language)

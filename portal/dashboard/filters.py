@@ -48,17 +48,17 @@ def get_answer(line: BoardRow, contact: LastContact) -> str:
     if line.answered_at or line.takes_part is False:
         return line.progress.value
     if line.on_roll:
-        return "missing"
+        return "withdrawn" if line.has_withdrawn else "missing"
     if contact.comments is None:
         return "not_asked"
     return "commented" if contact.comments else "no_comments"
 
 
 def label_answer(line: BoardRow, contact: LastContact) -> tuple[LazyMessage, str]:
-    """Return the label and tone of `get_answer`, which for programs counts a withdrawal as ``missing``."""
+    """Return the label and tone of `get_answer`, telling a withdrawal before issue from a later one."""
     answer = get_answer(line, contact)
-    is_withdrawn = answer == "missing" and line.has_withdrawn
-    return (msg("Withdrawn"), "plain") if is_withdrawn else ANSWER_LABELS[answer]
+    is_early = answer == "withdrawn" and line.has_withdrawn
+    return (msg("Withdrawn"), "plain") if is_early else ANSWER_LABELS[answer]
 
 
 def rank_by_attention(*, is_asked: bool, has_answered: bool) -> int:

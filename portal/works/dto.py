@@ -237,3 +237,5 @@ class ScheduleRow:
     creators: tuple[str, ...] = ()
     in_published_list: bool = False
     url: str = ""
+    entries: tuple[tuple[str, str], ...] = field(default=(), compare=False)
+    """Each owner's ID with the title in its own list."""

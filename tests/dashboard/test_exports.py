@@ -42,7 +42,7 @@ def test_campaign_zip_contains_all_tables_with_safe_names_and_cells(app):
     assert all(".." not in name for name in files)
     assert b"'=cmd" in files["members.csv"]
     assert b"coded values for programs. To read the answers, open who-signed/" in files["README.txt"]
-    assert b"The Listing column is" in files["README.txt"]
+    assert b"no signature covers is withheld" in files["README.txt"]
     assert files["members.csv"] == staff.get(f"{board}.csv").data
 
 

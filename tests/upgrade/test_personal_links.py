@@ -58,7 +58,7 @@ def test_open_vote_is_signed_by_link_and_issued_with_the_stored_seal_after_upgra
     assert api.send_request("POST", f"{round_path}/close").get_json()["state"] == "carried"
 
     staff = sign_in(upgraded_app, baseline, "staff").open_page(f"{round_path}/countersign")
-    staff.submit_form(f"{round_path}/issue", password=manifest["password"])
+    staff.submit_form(f"{round_path}/issue", password=manifest["password"], accept_empty_annex="y")
     run_command(upgraded_app, "worker", "--once")
 
     (issue,) = api.read_resource(f"/campaigns/{vote['campaign']}/issues")

@@ -33,6 +33,7 @@ class Withdrawal(ResponseModel):
 
     names: Texts
     at: datetime
+    has_rejoined: Annotated[bool, Field(description="Whether a supplement has added it again.")] = False
 
 
 class Withdrawn(ResponseModel):

@@ -33,6 +33,7 @@ from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.rounds import reminders, reopening
 from portal.signoffs.rounds.frame import list_issuer_ids
+from portal.signoffs.rounds.outstanding import list_withdrawn_ids
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.rounds.signed_names import get_signed_roll
 
@@ -155,7 +156,8 @@ class SignoffState(ResponseModel):
         Field(
             description=(
                 "One of: unanswered, counts (the answer is valid), waits (for the objection period of a"
-                " text correction to end), stale (the member must sign the corrected text)."
+                " text correction to end), stale (the member must sign the corrected text),"
+                " withdrawn (it withdrew its signature before the letter got its reference number)."
             )
         ),
     ]
@@ -170,6 +172,10 @@ class SignoffState(ResponseModel):
         Field(description="The state of any objection attached to the signature: open, answered or lifted."),
     ]
     answered_at: datetime | None
+    withdrawn_at: Annotated[
+        datetime | None,
+        Field(description="When it withdrew after the letter got its number. The letter still counts it."),
+    ] = None
 
 
 class Reminded(ResponseModel):
@@ -262,19 +268,21 @@ def get_quorum(session: Session, act: Actor, round_id: Id) -> Quorum:
 
 @api.route("GET /rounds/{round_id}/signoffs", READ, msg("List members’ answers"))
 def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) -> Page[SignoffState]:
-    """List the answer of each member on the roll.
-
-    A member that withdrew before the letter got its reference number counts as unanswered.
-    """
+    """List the answer of each member on the roll."""
     at = _get_tally_time(session, act, round_id)
     view = signoffs.get_round_unchecked(session, round_id)
     answers = narrow_signatures(session, view, tally.get_latest_answers(session, round_id))
-    states = tally.get_answer_validities(session, round_id, answers, at)
+    states = {
+        **dict.fromkeys(list_withdrawn_ids(session, round_id), "withdrawn"),
+        **tally.get_answer_validities(session, round_id, answers, at),
+    }
+    late = {signoff.member_id: signoff.at for signoff in tally.list_late_withdrawals(session, round_id)}
     items = (
         SignoffState.of(
             member,
             round_id=round_id,
             state=states.get(member.member_id, "unanswered"),
+            withdrawn_at=late.get(member.member_id),
             **_serialize_answer(answers.get(member.member_id)),
         )
         for member in get_signed_roll(session, round_id)

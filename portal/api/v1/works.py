@@ -67,8 +67,8 @@ class Work(ResponseModel):
     consent: Annotated[
         str,
         Field(
-            description="Where the work may be listed: public (both editions), addressee (recipient "
-            "edition only) or withheld."
+            description="The limit that the list sets, before the signer’s choices: public (both editions), "
+            "addressee (recipient edition only) or withheld."
         ),
     ]
     details: Annotated[

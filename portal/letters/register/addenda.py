@@ -43,6 +43,8 @@ class SignatoryStatus:
     location: Mapping[str, str] | None = None
     is_issuer: bool = False
     signoff: str = field(default="", compare=False)
+    has_rejoined: bool = False
+    """Whether it withdrew, but a supplement that the reader may see names it as a current signatory."""
 
 
 @dataclass(frozen=True)

@@ -123,7 +123,9 @@ def _build_addenda(
         if "supplements" in projection
         else None
     )
-    statuses = _iter_signatory_statuses(row, projection, withdrawn, find_removed_names(session, row, edition))
+    removed = find_removed_names(session, row, edition)
+    rejoined = find_rejoined_ids(session, row, edition) if withdrawn and not counts_only else ()
+    statuses = _iter_signatory_statuses(row, projection, withdrawn, removed, rejoined)
     names = () if counts_only else tuple(statuses)
     named_members = len(projection["signatories"]["named"])
     withdrawn_supporters = (
@@ -175,7 +177,7 @@ def _deduct_duplicates(
         return addenda
     entries: list[Mapping[str, Any]] = []
     for issue in (row, *(get_issue_by_reference(session, key) for key in addenda.active_supplements)):
-        withdrawn = {signoff.member_id for signoff in tally.list_late_withdrawals(session, issue.round_id)}
+        withdrawn = _list_withdrawn_ids(session, issue)
         entries += (
             entry
             for entry in issue.record["signatories"]["named"]
@@ -282,6 +284,41 @@ def find_removed_names(session: Session, row: Issue, edition: str) -> dict[str, 
     }
 
 
+def find_rejoined_ids(session: Session, row: Issue, edition: str) -> set[str]:
+    """Return the companies that withdrew from *row* and that a supplement in force names in *edition*.
+
+    A signature that the edition does not name is ignored, because a match would reveal who gave it. A
+    supporter that returns with another signer has a new ID, so the same name and location match too.
+    """
+    first = row.record.get("supplements")
+    original = get_issue_by_reference(session, first["reference"]) if first else row
+    visible, current = VISIBLE_CONSENTS[EditionKind(edition)], list[Mapping[str, Any]]()
+    for issue in list_sealed_supplements(session, original):
+        if issue.state in IN_FORCE_STATES and (edition != "public" or issue.published_at):
+            gone = {*_list_withdrawn_ids(session, issue), *find_removed_names(session, issue, edition)}
+            current += (
+                entry
+                for entry in list_all_named(issue.record)
+                if entry["consent"] in visible and entry["member"] not in gone
+            )
+    withdrawn = _list_withdrawn_ids(session, row)
+    return {
+        old["member"]
+        for old in list_all_named(row.record)
+        if old["member"] in withdrawn and any(_is_same_signatory(old, new) for new in current)
+    }
+
+
+def _list_withdrawn_ids(session: Session, row: Issue) -> set[str]:
+    return {signoff.member_id for signoff in tally.list_late_withdrawals(session, row.round_id)}
+
+
+def _is_same_signatory(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
+    return old["member"] == new["member"] or all(
+        old.get(key) == new.get(key) for key in ("names", "location")
+    )
+
+
 def get_name_removals(entered: Sequence[Notice], edition: str) -> dict[str, datetime]:
     """Return when each member's name was removed, from the notices *entered*. Public edition only."""
     if edition != "public":
@@ -345,6 +382,7 @@ def _iter_signatory_statuses(
     projection: Mapping[str, Any],
     withdrawn: Mapping[str, datetime],
     removed: Mapping[str, datetime],
+    rejoined: Collection[str],
 ) -> Iterator[SignatoryStatus]:
     # Only the full record maps lines to members. It is large, so load it only when needed.
     member_ids = (
@@ -367,6 +405,7 @@ def _iter_signatory_statuses(
                 location=signatory.get("location"),
                 is_issuer=signatory.get("issuer", False),
                 signoff=signatory.get("signoff", ""),
+                has_rejoined=member in rejoined,
             )
 
 

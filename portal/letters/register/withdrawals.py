@@ -6,7 +6,7 @@ names the withdrawn members that it prints, and only counts the others.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Any
@@ -31,6 +31,7 @@ class NamedWithdrawal:
 
     names: Mapping[str, str]
     at: datetime
+    has_rejoined: bool = False
 
 
 @dataclass(frozen=True)
@@ -52,6 +53,7 @@ class WithdrawalSummary:
             {
                 "names": dict(withdrawal.names),
                 "at": withdrawal.at.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
+                "has_rejoined": withdrawal.has_rejoined,
             }
             for withdrawal in self.named
         ]
@@ -70,14 +72,19 @@ class WithdrawalDetail:
 
 
 def summarize_withdrawals(
-    edition: EditionKind, record: Mapping[str, Any], gone: Sequence[SignoffView]
+    edition: EditionKind,
+    record: Mapping[str, Any],
+    gone: Sequence[SignoffView],
+    rejoined: Collection[str] = (),
 ) -> WithdrawalSummary:
     """Summarize the withdrawals *gone* for the holder of *edition*. *record* is the full record."""
     signatories = {signatory["member"]: signatory for signatory in list_all_named(record)}
     return WithdrawalSummary(
         len(gone),
         tuple(
-            NamedWithdrawal(signatories[signoff.member_id]["names"], signoff.at)
+            NamedWithdrawal(
+                signatories[signoff.member_id]["names"], signoff.at, signoff.member_id in rejoined
+            )
             for signoff in gone
             if Consent(signatories[signoff.member_id]["consent"]) in VISIBLE_CONSENTS[edition]
         ),
@@ -94,6 +101,7 @@ def get_edition_withdrawals(session: Session, row: Issue, edition: str) -> Withd
         EditionKind(edition),
         row.record,
         [signoff for signoff in withdrawn if signoff.member_id not in removed],
+        queries.find_rejoined_ids(session, row, edition),
     )
     return replace(
         summary, total=len(withdrawn), has_supporters=any(signoff.is_supporter for signoff in withdrawn)

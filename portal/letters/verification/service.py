@@ -122,7 +122,9 @@ class VerificationResult:
         if self.withdrawn.total:
             yield self.withdrawn.message.render(language)
             for withdrawal in self.withdrawn.named:
-                yield f"  {withdrawal.at:%Y-%m-%d}: {' / '.join(dict.fromkeys(withdrawal.names.values()))}"
+                line = f"  {withdrawal.at:%Y-%m-%d}: {' / '.join(dict.fromkeys(withdrawal.names.values()))}"
+                note = msg("Has since signed again").render(language)
+                yield f"{line} ({note})" if withdrawal.has_rejoined else line
         if self.entry:
             yield from (message.render(language) for message in self.entry.sequel.list_messages())
         yield msg("Technical details").render(language)

@@ -471,4 +471,5 @@ def _build_schedule_row(
         in_published_list=len(marked) == len(owners),
         creators=next((row.creators for row in rows if row.creators), ()),
         url=next((row.url for row in rows if row.url), ""),
+        entries=tuple((owner, row.title) for owner, row in entries),
     )

@@ -4,6 +4,7 @@ import json
 import re
 from datetime import timedelta
 
+import lxml.html
 import pytest
 
 from portal import db
@@ -228,3 +229,44 @@ def test_export_and_status_follow_a_removed_name(app, signed):
     assert {row["organisation"]: row["naming"] for row in rows}["Tide Guild"] in {"addressee", "unnamed"}
     status = client_of(app, staff).get(f"/rounds/{issued.issue.round_id}", headers={"Accept-Language": "en"})
     assert re.search(r"Tide Guild((?!</th>).)*(not named|recipient only)", status.text, re.DOTALL)
+
+
+@pytest.mark.parametrize(
+    ("is_same_record", "naming"),
+    [
+        (False, Naming.public),
+        pytest.param(True, Naming.public, marks=pytest.mark.variation),
+        pytest.param(True, Naming.addressee, marks=pytest.mark.variation),
+    ],
+)
+def test_public_sees_that_a_supporter_returned_if_it_is_named(
+    request, app, monkeypatch, is_same_record, naming
+):
+    name, is_shown = "Quillmakers", naming is Naming.public  # The letter's text resembles the other names.
+    monkeypatch.setitem(NAMING, name, Naming.public)
+    issued, actors = request.getfixturevalue("signed")
+    scenario, house = issued.scenario, app.extensions["rensho-house"]
+    issued.run(letters.publish_issue)
+    withdraw(scenario, actors[name])
+    round_id = db.run(supplements.get_or_open_round, scenario.staff, letter_id=issued.issue.letter_id)
+    scenario.round = view = db.read(signoffs.get_round, scenario.staff, round_id=round_id)
+    supporter_id = actors[name].member_id if is_same_record else None
+    scenario.support(name, confirmed_at=scenario.staff.at, supporter_id=supporter_id, naming=naming)
+    digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
+    added = db.run(
+        issuance.countersign_and_issue,
+        scenario.officers[0],
+        round_id=round_id,
+        house=house,
+        accept_empty_annex=True,
+        **digests,
+    )
+    issuance.seal_issue(scenario.staff, issue_id=added.id, house=house)
+    client, reference = issued.app.test_client(), issued.issue.reference
+    html = client.get(f"/letters/{reference}", headers={"Accept-Language": "en"}).text
+    listed = lxml.html.fromstring(html).get_element_by_id("supporters").text_content()
+    assert ("Signature withdrawn" in listed) is not is_shown
+    assert "not named here" not in listed
+    assert ("Has since signed again" in html) is is_shown
+    (withdrawal,) = client.get(f"/api/v1/letters/{reference}").json["withdrawn_since"]["named"]
+    assert withdrawal["has_rejoined"] is is_shown
