@@ -7,7 +7,16 @@ both. A job that only a person can do has no ``by_program``.
 
 import pytest
 
-from tests.defaults.jobs import accounts, api_defaults, editions, headings, hidden_rows, names, roll
+from tests.defaults.jobs import (
+    accounts,
+    api_defaults,
+    editions,
+    headings,
+    hidden_rows,
+    names,
+    restoring,
+    roll,
+)
 
 JOBS = [
     editions.SendWithCopy,
@@ -23,7 +32,7 @@ JOBS = [
     api_defaults.SendTypedSignatories,
     api_defaults.ImportDoubtfulLine,
     # Exports and salts
-    # Restoring
+    restoring.RecoverFromBackup,
     accounts.ReplaceAuthenticator,
     accounts.ReplaceRecoveryCodes,
     accounts.InviteAllAfterRevoking,
