@@ -11,6 +11,7 @@ from tests.defaults.jobs import (
     accounts,
     api_defaults,
     editions,
+    exports,
     headings,
     hidden_rows,
     names,
@@ -31,7 +32,8 @@ JOBS = [
     api_defaults.MissDeadline,
     api_defaults.SendTypedSignatories,
     api_defaults.ImportDoubtfulLine,
-    # Exports and salts
+    exports.ListAnswersAfterWithdrawal,
+    exports.ExportWorksOfUnnamedCompany,
     restoring.RecoverFromBackup,
     accounts.ReplaceAuthenticator,
     accounts.ReplaceRecoveryCodes,
