@@ -3,6 +3,7 @@
 import io
 import itertools
 import json
+from dataclasses import replace
 
 import lxml.html
 import pytest
@@ -12,6 +13,7 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.composition.formulas import get_section_heading
 from portal.drafting.discussion import comments, proposals
+from portal.drafting.imports.letterhead import Letterhead
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
 from portal.drafting.prosemirror import EditorMode, source_to_json
@@ -38,6 +40,7 @@ def staff(app, scenario):
 def imported_revision(scenario):
     """Import and publish a letter, and make it the scenario's current letter."""
     imported = import_text(ENGLISH, markdown=True)
+    imported = replace(imported, texts={"en": replace(imported.texts["en"], subject_style=None)})
     scenario.letter_id = db.run(
         create_imported_letter, scenario.staff, campaign_id=scenario.campaign_id, imported=imported
     ).id
@@ -73,8 +76,9 @@ def test_a_pasted_letter_opens_in_the_editor_after_its_parts_are_shown(staff, sc
 
 @pytest.mark.variation
 def test_import_notices_are_shown_until_the_letter_is_published(staff, scenario):
+    imported = import_text(GERMAN, letterhead=Letterhead(["Verband der Hafenbetriebe"]))
     scenario.letter_id = db.run(
-        create_imported_letter, scenario.staff, campaign_id=scenario.campaign_id, imported=import_text(GERMAN)
+        create_imported_letter, scenario.staff, campaign_id=scenario.campaign_id, imported=imported
     ).id
     html = staff.get(f"/drafts/{scenario.letter_id}/edit").text
     assert "Musterweg 1" in text_of(page(html)).partition("Some content was changed or removed")[2]
