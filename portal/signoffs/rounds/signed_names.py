@@ -52,7 +52,8 @@ def apply_signer_names(
 ) -> dict[str, SignoffView]:
     """Return a round's answers, by company, with the corrected names that their signers have confirmed."""
     applied = dict(answers)
-    for row in _query_signed_names(session, round_id) if answers else ():
+    is_correctable = any("signature_request" in answer.act["evidence"] for answer in answers.values())
+    for row in _query_signed_names(session, round_id) if is_correctable else ():
         answer = answers.get(row.member_id)
         if answer and row.evidence.get("answer") == answer.evidence_digest:
             applied[row.member_id] = replace(answer, confirmed_name=row.evidence["signer_name"])
