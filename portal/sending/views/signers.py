@@ -141,8 +141,8 @@ def _read_roll(
     lines = db.fetch(build_reachable_roll, replace(letter, unticked=frozenset()))
     member_ids = frozenset(line.member_id for line in lines)
     signer_ids = db.fetch(list_letter_signers, letter.id, member_ids).keys() if member_ids else ()
-    if member_ids and db.read(is_roll_fixed, act, letter_id=letter.id):
-        return _Roll(member_ids, signer_ids, frozenset(), is_fixed=True)
+    if db.read(is_roll_fixed, act, letter_id=letter.id):
+        return _Roll(member_ids, signer_ids, frozenset(), is_fixed=bool(member_ids))
     unticked = {*letter.unticked, *request.form.get("roll", "").split()}
     unticked.update(row.shown for row in table.get_unticked().values())
     ticked = {*request.form.getlist("stays"), *(row.result for row in rows)}
