@@ -205,7 +205,7 @@ def replace_log_key(key: LogKey, former: Sequence[FormerLog]) -> LogKey:
     """
     folder = key.memory.parent
     origin = keys.build_recovered_origin(
-        former[0].origin, "".join(secrets.choice(_SERIES_ALPHABET) for _ in range(6))
+        (former[0] if former else key).origin, "".join(secrets.choice(_SERIES_ALPHABET) for _ in range(6))
     )
     save_former_logs(key, former)
     for name, text, mode in (

@@ -246,7 +246,7 @@ def test_translation_does_not_inherit_the_label_of_the_subject(app, scenario, st
     draft = SharedDraft(app, scenario).start("We ask you to stop.")
     url = f"{draft.path}/edit"
     form = get_form_fields(draft.staff.get(url).text)
-    form["text_en"] = form["text_en"].replace("# Fees", f"# Fees {{.{style}}}")
+    form["text_en"] = form["text_en"].replace("# Fees {.plain}", f"# Fees {{.{style}}}")
     assert draft.staff.post(url, data=form | {"languages": "yes", "translation": "ja"}).status_code == 303
     document = db.read(working_copy.parse_working_copy, scenario.staff, letter_id=draft.id)
     assert document.subject == {"en": "Fees", "ja": "Fees"}

@@ -49,7 +49,8 @@ def test_column_ignored_in_an_earlier_file_stays_ignored():
 
 
 def test_role_author_is_not_mistaken_for_a_heading():
-    assert [row.title for row in read("Mist Road,author\nSalt Road,owner").rows] == ["Mist Road", "Salt Road"]
+    rows = read("Mist Road,author\nSalt Road,owner", answers={"first-line": "work"}).rows
+    assert [row.title for row in rows] == ["Mist Road", "Salt Road"]
     (row,) = read("Title,Role,Author\nMist,author,Ann Lee").rows
     assert (row.role, row.creators) == (HolderRole.author, ("Ann Lee",))
 
