@@ -435,6 +435,7 @@ def _queue_email(session: Session, act: Actor, draft: EmailDraft, email: _Outgoi
         "issue_ids": [enclosure.issue_id for enclosure in enclosures],
         "exhibit_names": [file.name for file in email.files],
     }
+    exhibit_files = [{"name": file.name, "digest": file.digest} for file in email.files] or None
     rows = []
     for address in email.addresses:
         key = f"{prefix}:{new_id()}"
@@ -462,13 +463,13 @@ def _queue_email(session: Session, act: Actor, draft: EmailDraft, email: _Outgoi
                 subject=email.subject,
                 is_public_edition=email.content.edition is EditionKind.public,
                 cover_note=email.note,
+                # The other rows are the letter's supplements'.
+                exhibit_files=exhibit_files if enclosure.issue_id == draft.issue.id else None,
             )
             for enclosure in enclosures
         ]
     session.add_all(rows)
     for row in rows:
-        if email.files and row.issue_id == draft.issue.id:  # The other rows are its supplements'.
-            row.exhibit_files = [{"name": file.name, "digest": file.digest} for file in email.files]
         hide_secret_entry(session, act, row, None if row.is_copy else row.to_text)
     return rows
 

@@ -175,6 +175,16 @@ def test_each_reader_gets_exactly_the_files_of_its_edition(office, monkeypatch, 
     assert names[0] in office.client.get(f"/deliveries/{deliveries[0].id}").text
 
 
+def test_exhibit_goes_to_several_addresses_in_each_field(office):
+    message = LetterEmail(
+        [TO, "board@recipient.example"],
+        [CC, "clerk@firm.example"],
+        exhibits=[office.exhibits["Survey"].number],
+    )
+    deliveries = office.issued.run(letter_email.send_letter, email=message, house=office.issued.installation)
+    assert [len(one.exhibit_files) for one in deliveries] == [1] * 4
+
+
 def test_exhibit_that_the_edition_cannot_enclose_is_rejected(office, monkeypatch):
     for title, edition in (("Output", "addressee"), ("Catalogue", "addressee"), ("Figures", "public")):
         with pytest.raises(ValidationError) as error:
