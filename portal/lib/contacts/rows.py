@@ -70,19 +70,32 @@ def read_rows(table: MappedTable, too_long: Collection[int], *, has_header: bool
     return tuple(rows)
 
 
-def choose_address(row: ContactRow) -> tuple[ContactRow, LazyMessage | None]:
-    """Reduce a row with several addresses to its first person. The caller must show the returned warning."""
+def choose_address(row: ContactRow, *, offers_others: bool = False) -> tuple[ContactRow, LazyMessage | None]:
+    """Reduce a row with several addresses to its first person. The caller must show the returned warning.
+
+    *offers_others* means that the caller offers the result of `list_other_people` as colleagues.
+    """
     if row.problems != (_SEVERAL_ADDRESSES,):
         return row, None
     name = _BETWEEN_PEOPLE.split(row.values["name"])[0].strip()
     email, display_name = find_own_address(row.values["email"], name)
     name = _HONORIFIC.sub("", name or display_name)
-    warning = msg(
-        "“%(text)s” has several email addresses. Only %(contact)s will be used. Check that this is the "
-        "right person and address.",
-        text=f"{row.values['name']} {row.values['email']}".strip(),
-        contact=f"{name} <{email}>" if name else email,
-    )
+    text = f"{row.values['name']} {row.values['email']}".strip()
+    contact = f"{name} <{email}>" if name else email
+    if offers_others:
+        warning = msg(
+            "“%(text)s” has several email addresses. %(contact)s is read as the contact. The others can be "
+            "added as colleagues.",
+            text=text,
+            contact=contact,
+        )
+    else:
+        warning = msg(
+            "“%(text)s” has several email addresses. Only %(contact)s will be used. Check that this is the "
+            "right person and address.",
+            text=text,
+            contact=contact,
+        )
     return ContactRow(row.line, {**row.values, "name": name, "email": email}, ()), warning
 
 

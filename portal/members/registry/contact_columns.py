@@ -118,7 +118,7 @@ def iter_member_cells(table: MappedTable) -> Iterator[tuple[int, dict[str, str],
     links = {(index, key.removeprefix("contact_")): link for (index, key), link in table.links.items()}
     people = read_rows(replace(table, cells=columns, links=links), (), has_header=True)
     for (line, texts), row in zip(table.iter_rows(), people, strict=True):
-        person, warning = choose_address(row)
+        person, warning = choose_address(row, offers_others=True)
         texts["offered"] = "\n".join(map("\t".join, list_other_people(row, person)))
         if not person.problems:
             texts.update({_MEMBER_KEYS[key]: text for key, text in person.values.items() if text})

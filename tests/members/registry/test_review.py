@@ -20,6 +20,7 @@ from portal.members.people.signers import appoint_signer, find_company_signer
 from portal.members.registry.applying import store_review
 from portal.members.registry.membership import set_has_left
 from portal.members.registry.review import Decisions, review_import
+from portal.members.registry.spreadsheet import read_members_csv
 from tests.conftest import make_actor
 from tests.support.member_import import import_members
 from tests.support.tiers import SOAK
@@ -389,6 +390,11 @@ def test_second_address_in_a_cell_is_offered_and_left_out():
     assert otter_people() == (IDA, [], [])
     load(text, choices={offered.role.key: "copied"})
     assert otter_people() == (IDA, [BO], [])
+
+
+def test_warning_about_a_second_address_says_that_it_can_be_added():
+    (warning,) = read_members_csv(f"{HEAD}\nOtter Films Ltd,Ida Voss,{IDA}; {BO}".encode()).report.warnings
+    assert "The others can be added as colleagues." in warning.message.render("en")
 
 
 def test_replaced_contact_signs_again_only_if_chosen():
