@@ -40,6 +40,8 @@ JOBS = [
     accounts.InviteAllAfterRevoking,
     accounts.EraseInvitedStaff,
     headings.UploadUnknownHeading,
+    headings.SignWithTypedRemark,
+    headings.RecordAnswerWithTypedRemark,
 ]
 
 

@@ -71,6 +71,22 @@ _NOT_A_TITLE: Final = compile_lazily(
 )
 _CONTACT_DETAILS: Final = compile_lazily(r"\w@[\w-]+\.[a-z]{2}|(?<!\d)(?:\+|0)\d(?:[ ()-]{0,2}\d){8}")
 
+# Titles can be sentences too, so a remark needs both the form of a sentence and a word of correspondence.
+_MIN_SENTENCE_WORDS: Final = 4
+_CORRESPONDENCE: Final = compile_lazily(
+    r"\b(?:please|kindly|sorry|thanks?|we|our|us|you|your|i|let me know|do not|don['’]t|not sure"
+    rf"|{_WORKS}|title|list(?:s|ed)?|spreadsheet|isbns?|rights|ones|others|the rest"
+    r"|(?:this|that|first|last) one"
+    r"|send(?:ing)?|sent|e?mail(?:ed)?|attach\w*|upload\w*|publish\w*|print(?:ed)?|confidential"
+    r"|add(?:ed)?|include[ds]?|remove[ds]?|confirm(?:ed)?|provide[ds]?"
+    r"|more (?:coming|to|later|soon)|to (?:come|follow)|next (?:week|month))\b"
+    r"|作品|著作|タイトル|リスト|一覧|残り|上記|下記|(?:他|ほか)に[もは]|担当|権利|対象|[他御貴]社|公開|公表|掲載|出版|絶版"
+    r"|送付|提出|連絡|確認|追加|削除|後日|来[週月]|次第|(?:くだ|下)さい"
+)
+_POLITE_ENDING: Final = compile_lazily(
+    r"(?:ま(?:す|せん|した)|で(?:す|した|しょう)|ください|下さい)[かが]?[?!]?$"
+)
+
 
 def is_too_long(lines: Sequence[str]) -> bool:
     """Return True if the list must be uploaded instead of typed."""
@@ -101,4 +117,12 @@ def split_quoted_titles(line: str) -> list[str]:
 def is_doubtful(title: str) -> bool:
     """Return True if a line looks like "none", a heading or a note. Only the signer can decide that it is."""
     text = unicodedata.normalize("NFKC", title).casefold().strip("()[] ").rstrip(".。")
-    return bool(_NOT_A_TITLE.fullmatch(text) or _CONTACT_DETAILS.search(text))
+    is_sentence = _is_sentence_case(title) or _POLITE_ENDING.search(text)
+    is_remark = is_sentence and _CORRESPONDENCE.search(text)
+    return bool(is_remark or _NOT_A_TITLE.fullmatch(text) or _CONTACT_DETAILS.search(text))
+
+
+def _is_sentence_case(line: str) -> bool:
+    """Return True for several words of which most begin in lower case."""
+    words = line.split()
+    return len(words) >= _MIN_SENTENCE_WORDS and 2 * sum(word[0].islower() for word in words) > len(words)

@@ -1,12 +1,19 @@
-"""Uploading a works list whose headings are not recognised."""
+"""An unrecognised heading or a typed remark does not become a work."""
 
 import io
 import re
 
 from portal import db
+from portal.drafting.imports.reader import import_text
+from portal.sending import service as sending
 from portal.works import service as works
 from tests.application.small_app import client_with_new_seat, submit
 from tests.identity.pages import small_app
+from tests.sending.link_visitor import Visitor
+from tests.signoffs.views.browsing import Page
+from tests.support.scenarios.office import LETTER, restore_office
+from tests.support.scenarios.status_page import ACME
+from tests.support.sessions import client_for
 from tests.works.sample_lists import make_works_scenario
 
 LIST = "작품 이름,지은이\n바람의 섬,한유나\n푸른 등불,오세진\n".encode()
@@ -38,3 +45,45 @@ class UploadUnknownHeading:
     def check(self):
         rows = db.read(works.get_draft_works, self.scenario.one, **self.scenario.scope(self.scenario.one))
         assert [row.title for row in rows] == ["바람의 섬", "푸른 등불"]
+
+
+class _TypedRemark:
+    """The API takes no typed titles, so these jobs have no ``by_program``."""
+
+    typed = "Night Ferry\nNone, we only print for others\nPlease do not publish the last one"
+
+    def __init__(self, request):
+        request.getfixturevalue("sqlite_database")
+        self.app = small_app(request.getfixturevalue("tmp_path") / "data")
+        self.office = restore_office()
+        self.office.letter = db.run(
+            sending.create_letter,
+            self.office.staff,
+            addressee={"names": {"en": "Ministry"}},
+            imported=import_text(LETTER, markdown=True),
+            collects_works=True,
+        )
+        self.round = self.office.send()
+
+    def check(self):
+        (submission_id,) = self.office.column("SELECT id FROM works_submission")
+        assert [row.title for row in db.fetch(works.load_submission_rows, submission_id)] == ["Night Ferry"]
+
+
+class SignWithTypedRemark(_TypedRemark):
+    def by_page(self):
+        answer = {"title": "Counsel", "naming": "public", "works_titles": self.typed}
+        page = Visitor(self.app).press("Approve and sign", **answer).enter_code("Confirm and sign")
+        assert "Thank you" in page.text
+
+
+class RecordAnswerWithTypedRemark(_TypedRemark):
+    def by_page(self):
+        staff, button = (
+            client_for(self.app, self.office.staff.person_id),
+            "Record approval and authority to send",
+        )
+        page = Page(staff, staff.get(f"/rounds/{self.round.id}/heard/{self.office.members[ACME]}"))
+        page = page.press(button, pasted="Yes.", naming="public", listing="public", works_titles=self.typed)
+        assert "Check the lines that are left out" in page.text
+        page.press(button)

@@ -84,3 +84,10 @@ def test_courtesies_are_doubted_but_titles_with_commas_are_not():
     lines += ["Still checking, will be in touch", "Aucune"]
     titles = ["私は猫です", "いま、港へゆきます", "Checking Out", "North, South, East, West Street Atlas"]
     assert list(filter(is_doubtful, lines + titles)) == lines
+
+
+def test_sentences_to_the_secretariat_are_doubted_but_other_sentences_are_not():
+    lines = ["Please do not publish the last one", "More coming when Ita is back from leave"]
+    lines += ["Sent from my phone", "最後の作品は載せないでください", "翻訳版も対象になりますか？"]
+    titles = ["Please Do Not Feed the Gulls", "The wind in the barley", "Our town", "海はまだ青いですか？"]
+    assert list(filter(is_doubtful, lines + titles)) == lines
