@@ -44,18 +44,21 @@ def check_texts(
     scope: str | None,
     *,
     is_title: bool = False,
+    is_public: bool = False,
 ) -> list[PassageError]:
     """Return an error for each passage of the *fields* that may be a secret from *reader_id*, or from anyone.
 
     Passages that staff kept earlier in *scope*, which is `PUBLIC` or a stored text, are left out.
-    Set *is_title* if the fields hold the title of a work.
+    Set *is_title* if the fields hold the title of a work, and *is_public* if they go to outsiders only once,
+    so that keeping a passage must not apply to the `PUBLIC` texts.
     """
-    search = SecretSearch(session, campaign_id, reader_id, is_public=scope == PUBLIC)
+    is_public = is_public or scope == PUBLIC
+    search = SecretSearch(session, campaign_id, reader_id, is_public=is_public)
     return [
         PassageError(
             field,
             msg("%(name)s cannot be named publicly. Remove the name.", name=mention.term.text)
-            if scope == PUBLIC
+            if is_public
             else msg("%(name)s cannot be named to other companies. Remove the name.", name=mention.term.text),
             mention.words,
             mention.passage,
@@ -78,13 +81,16 @@ def require_kept(
     scope: str | None = None,
     *,
     is_title: bool = False,
+    is_public: bool = False,
 ) -> None:
     """Log that the actor kept each passage that `check_texts` finds.
 
     If one was not kept, raise `UnconfirmedPassagesError` for a page, and `ValidationError` for a program.
     Both reveal the secret, so call this only for text that staff wrote.
     """
-    problems = check_texts(session, campaign_id, fields, reader_id, scope, is_title=is_title)
+    problems = check_texts(
+        session, campaign_id, fields, reader_id, scope, is_title=is_title, is_public=is_public
+    )
     if not (act and act.is_interactive):  # A program cannot be asked, so a guess would block it for good.
         problems = [problem for problem in problems if not problem.is_guess]
     if unkept := [problem for problem in problems if not (act and problem.digest in act.kept_passages)]:

@@ -123,9 +123,11 @@ def iter_letter_events(letter: IssueCorrespondence) -> Iterator[CaseEvent]:
                 None,
             ),
         )
+        edition = msg("Public edition") if delivery.is_public_edition else msg("Recipient edition")
         details = (
             CHANNEL_LABELS[delivery.channel],
             delivery.to_text,
+            edition if delivery.subject else None,  # Only staff know it, and only for the portal's emails.
             delivery.tracking,
             FAILURE_REASONS.get(delivery.note or "", delivery.note),
         )
@@ -133,7 +135,7 @@ def iter_letter_events(letter: IssueCorrespondence) -> Iterator[CaseEvent]:
             event(
                 at,
                 kind,
-                message,
+                msg("%(event)s (copy)", event=message) if delivery.is_copy else message,
                 details,
                 (file,),
                 audience="staff" if delivery.is_copy else "members" if delivery.failed_at else "outsiders",

@@ -19,11 +19,14 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit.hold import require_no_hold
 from portal.campaigns import service as campaigns
+from portal.campaigns import sharing
+from portal.campaigns.secrets import SecretSearch
 from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import (
     SOURCE_LANGUAGE,
+    LazyMessage,
     get_localized_text,
     match_language,
     msg,
@@ -271,7 +274,7 @@ def _build_cover_note(
             "Please find attached the letter “%(subject)s” from %(association)s. Its verification "
             "number is %(reference)s.",
             subject=multilingual_message(record["subject"]),
-            association=multilingual_message(record["association"]["names"]),
+            association=_drop_full_stop(record["association"]["names"], language),
             reference=record["reference"],
         )
         if "pdf" in record
@@ -283,7 +286,10 @@ def _build_cover_note(
             day=format_date(letter, day, language) if is_american(letter) else lazy_date(day),
             reference=record["reference"],
         ),
-        msg("The letter is addressed to %(name)s.", name=multilingual_message(record["addressee"]["names"]))
+        msg(
+            "The letter is addressed to %(name)s.",
+            name=_drop_full_stop(record["addressee"]["names"], language),
+        )
         if is_copy
         else None,
         msg("This edition may include names or details that are not public. Please do not publish it.")
@@ -294,6 +300,13 @@ def _build_cover_note(
         msg("Kind regards,"),
     ]
     return "\n\n".join(paragraph.render(language) for paragraph in paragraphs if paragraph)
+
+
+def _drop_full_stop(names: Mapping[str, str], language: str) -> LazyMessage:
+    """Return a name that can end an English sentence, even if it ends in "Inc."."""
+    return multilingual_message(
+        {key: name if language == "ja" else name.removesuffix(".") for key, name in names.items()}
+    )
 
 
 def send_letter(
@@ -313,6 +326,9 @@ def send_letter(
     *again* allows the last of these.
     An email whose outcome is unknown is repeated only with *seen*, which shows that a person decided to.
     Raise `ValidationError` for exhibits that the edition cannot enclose or that do not fit.
+
+    An email with the public edition gets the default subject if the given one may mention a secret, and the
+    actor must keep any such passage in its note.
     """
     require_permission(act, Permission.delivery_record)
     require_no_hold(session)
@@ -332,8 +348,14 @@ def send_letter(
         _require_unsent(draft, [*to, *cc], is_reviewed=seen is not None)
     longest = _MAX_GRAPH_SUBJECT_LENGTH if house.current().settings.uses_graph else _MAX_SUBJECT_LENGTH
     subject = validators.validate_required_text("subject", headers.to_single_line(values["subject"]), longest)
-    if missing := set(values["exhibits"]) - draft.main.attachable.keys():
-        message = msg("Exhibit %(n)s can no longer be attached. Check the attachments.", n=min(missing))
+    has_secret = SecretSearch(session, draft.issue.campaign_id, is_public=True).find(subject)
+    subjects = {EditionKind.addressee: subject, EditionKind.public: draft.subject if has_secret else subject}
+    if missing := set(values["exhibits"]) - {file.exhibit.number for file in draft.main.exhibit_pdfs}:
+        message = msg(
+            "Exhibit %(n)s cannot be attached. It is not one of your own PDFs that this edition prints "
+            "in full.",
+            n=min(missing),
+        )
         raise ValidationError([FieldError("exhibits", message)])
 
     public = [
@@ -344,16 +366,24 @@ def send_letter(
         (public, draft.copy, "copy_note", False),
         (cc, draft.copy, "copy_note", True),
     )
-    rows = []
+    emails, public_notes = [], {}
     for addresses, content, note_field, is_copy in groups:
         if addresses:
             note = validators.validate_required_text(note_field, values[note_field])
             files = _select_exhibit_files(content, values["exhibits"])
-            outgoing = _OutgoingEmail(addresses, subject, note, content, files, is_copy)
-            rows += _queue_email(session, act, draft, outgoing)
+            emails.append(_OutgoingEmail(addresses, subjects[content.edition], note, content, files, is_copy))
+            if content.edition is EditionKind.public:
+                public_notes[note_field] = _get_typed_lines(note, content.note)
+    sharing.require_kept(session, act, draft.issue.campaign_id, public_notes, is_public=True)
+    rows = [row for outgoing in emails for row in _queue_email(session, act, draft, outgoing)]
     for row in rows:
         log_delivery(session, act, row, "queued")
     return tuple(build_delivery_view(act, row) for row in rows if row.issue_id == issue_id)
+
+
+def _get_typed_lines(note: str, default: str) -> str:
+    """Return the lines that staff added or changed. The others only repeat what the edition shows."""
+    return "\n".join(line for line in note.splitlines() if line not in default.splitlines())
 
 
 def _validate_recipients(

@@ -186,10 +186,14 @@ def test_exhibit_goes_to_several_addresses_in_each_field(office):
 
 
 def test_exhibit_that_the_edition_cannot_enclose_is_rejected(office, monkeypatch):
-    for title, edition in (("Output", "addressee"), ("Catalogue", "addressee"), ("Figures", "public")):
+    for title, edition, cause in (
+        ("Output", "addressee", "this edition prints in full"),
+        ("Catalogue", "addressee", "KB of exhibits fit"),
+        ("Figures", "public", "this edition prints in full"),
+    ):
         with pytest.raises(ValidationError) as error:
             office.send(title, edition=EditionKind(edition))
-        assert "can no longer be attached" in str(error.value.problems[0].sentence)
+        assert cause in str(error.value.problems[0].sentence)
     limit = office.issued.letter.editions[0].size + len(FILES["Figures"])
     monkeypatch.setattr(letter_email, "get_attachment_limit", lambda **_transport: limit)
     with pytest.raises(ValidationError) as error:

@@ -13,6 +13,7 @@ from portal.core.actor import system_actor
 from portal.core.errors import Conflict, ValidationError
 from portal.core.ids import new_id
 from portal.correspondence import email_outcomes, letter_email, service
+from portal.correspondence.chronology import get_chronology
 from portal.correspondence.models import Delivery
 from portal.notifications.content import composition
 from portal.notifications.copies import claim_copies
@@ -38,6 +39,8 @@ from tests.support.scenarios.races import together
 
 TO, SECOND, THIRD = "legal@recipient.example", "board@recipient.example", "clerk@recipient.example"
 ALL, CC = f"{TO}, {SECOND}, {THIRD}", "counsel@firm.example"
+SECRET = "On behalf of Company 1"
+"""That company is named only to the recipient."""
 
 
 def now(**delta):
@@ -138,6 +141,75 @@ def test_lost_reply_is_left_to_staff_who_record_that_it_arrived(desk, microsoft)
     desk.submit(delivery, "/confirm", at=format_form_time())
     assert desk.states() == ["confirmed", "dispatched", "dispatched"]
     assert "may or may not" not in desk.read(desk.status)
+
+
+def test_subject_with_a_secret_goes_only_with_the_recipient_edition(desk):
+    desk.submit(desk.form, to=TO, cc=CC, subject=SECRET, note=SECRET)
+    desk.submit(desk.form, to="", cc=SECOND, subject="Fees")
+    desk.submit(f"{desk.form}?edition=public", to=THIRD, cc="", subject=SECRET)
+    default = desk.issued.run(letter_email.build_draft, house=desk.issued.installation).subject
+    subjects = {one.to_text: one.subject for one in desk.deliveries()}
+    assert subjects == {TO: SECRET, CC: default, SECOND: "Fees", THIRD: default}
+
+
+@pytest.mark.parametrize(
+    ("query", "field"),
+    [("", "copy_note"), pytest.param("?edition=public", "note", marks=pytest.mark.variation)],
+)
+def test_secret_in_a_note_for_the_public_edition_must_be_kept(desk, query, field):
+    (form,) = lxml.html.fromstring(desk.client.get(desk.form + query).text).xpath("//main//form")
+    data = dict(form.form_values()) | {"to": TO, "cc": CC}
+    data[field] += f"\r\n{SECRET}"
+    response = desk.client.post(desk.form + query, data=data)
+    assert (response.status_code, desk.deliveries()) == (422, ())
+    (question,) = lxml.html.fromstring(response.text).xpath("//main//form")
+    assert question.xpath(".//textarea/@name") == [field]
+    keep = {"keep_passages": question.xpath(".//button[@name='keep_passages']/@value")}
+    assert desk.client.post(question.action, data=dict(question.form_values()) | keep).status_code == 303
+    assert [
+        (one.is_public_edition, one.is_copy) for one in desk.deliveries() if SECRET in one.cover_note
+    ] == [(True, field == "copy_note")]
+
+
+@pytest.mark.variation
+def test_api_client_must_keep_a_secret_in_the_note_for_copies(desk):
+    email = letter_email.LetterEmail([TO], [CC], copy_note=SECRET)
+    send = partial(desk.issued.run, letter_email.send_letter, email=email, house=desk.issued.installation)
+    with pytest.raises(ValidationError) as error:
+        send()
+    (problem,) = error.value.problems
+    assert problem.where == "copy_note"
+    assert send(replace(desk.issued.scenario.staff, kept_passages={problem.digest}))[1].cover_note == SECRET
+
+
+@pytest.mark.variation
+def test_default_note_does_not_double_a_full_stop(desk, monkeypatch):
+    issue = desk.issued.letter
+    record = issue.editions[0].projection
+    record = record | {
+        "addressee": record["addressee"] | {"names": {"en": "Nimbus AI Inc."}},
+        "presentation": record.get("presentation", {}) | {"recipient_language": "en"},
+    }
+    issue = replace(issue, editions=(replace(issue.editions[0], projection=record), *issue.editions[1:]))
+    monkeypatch.setattr(letter_email, "get_correspondence_issue", lambda *_args, **_kwargs: issue)
+    draft = desk.issued.run(letter_email.build_draft, house=desk.issued.installation)
+    assert "addressed to Nimbus AI Inc.\n" in draft.copy.note
+
+
+def test_chronology_marks_a_copy_and_gives_each_edition(desk):
+    use_backend(Backend())
+    desk.send([TO], [CC])
+    desk.work()
+    letter = desk.issued.letter
+    case = db.read(get_chronology, desk.issued.scenario.staff, campaign_id=letter.campaign_id, zone="UTC")
+    assert {
+        event.details[1]: (event.message.render("en"), event.details[2].render("en"))
+        for event in case.events
+        if event.kind == "sent"
+    } == {
+        TO: (f"{letter.reference} sent", "Recipient edition"),
+        CC: (f"{letter.reference} sent (copy)", "Public edition"),
+    }
 
 
 def test_copy_has_its_own_request_and_outcome(desk):

@@ -63,7 +63,13 @@ class OutgoingLetter(RequestModel):
         _Addresses | None,
         Field(max_length=letter_email.MAX_ADDRESSES, description="Has a default only if `to` is omitted."),
     ] = None
-    subject: Annotated[str | None, Field(description="Default: the letter's subject and reference.")] = None
+    subject: Annotated[
+        str | None,
+        Field(
+            description="Default: the letter's subject and reference. An email with the public edition uses "
+            "the default if this may reveal a withheld name or title."
+        ),
+    ] = None
     note: Annotated[str | None, Field(description="Plain text. Default: the portal's cover note.")] = None
     copy_note: Annotated[
         str | None,
