@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Self
 
-from pydantic import ConfigDict
+from pydantic import ConfigDict, Field
 
 from portal.api.rest.schemas import RequestModel
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
+
+IGNORED = Field(description="Read-only. It is ignored, so that a response can be sent back.")
 
 
 def _hide_defaults(schema: dict[str, Any]) -> None:

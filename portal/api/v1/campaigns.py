@@ -25,7 +25,7 @@ from portal.api.rest.schemas import (
     Upload,
 )
 from portal.api.rest.scopes import Scope
-from portal.api.rest.updates import UpdateModel
+from portal.api.rest.updates import IGNORED, UpdateModel
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, ValidationError
@@ -76,7 +76,8 @@ class CampaignEntry(RequestModel):
 
     def values(self) -> dict[str, Any]:
         """Return the arguments for the campaign service."""
-        return dict(self) | {"addressee": self.addressee.values(), "order_rule": str(self.order_rule)}
+        values = {name: getattr(self, name) for name in CampaignEntry.model_fields}
+        return values | {"addressee": self.addressee.values(), "order_rule": str(self.order_rule)}
 
 
 class _AddresseeChange(AddresseeEntry, UpdateModel):
@@ -90,6 +91,9 @@ class CampaignChange(CampaignEntry, UpdateModel):
 
     title: LocalizedShortText = Field(default_factory=dict)
     addressee: _AddresseeChange = Field(default_factory=_AddresseeChange)
+    id: Annotated[str | None, IGNORED] = None
+    stage: Annotated[str | None, IGNORED] = None
+    created_at: Annotated[str | None, IGNORED] = None
 
 
 class Addressee(ResponseModel):

@@ -24,7 +24,7 @@ from portal.api.rest.schemas import (
     Upload,
 )
 from portal.api.rest.scopes import Scope
-from portal.api.rest.updates import UpdateModel
+from portal.api.rest.updates import IGNORED, UpdateModel
 from portal.api.v1.table_imports import TableOptions, TableReport, serialize_report
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, NotFound, ValidationError
@@ -42,7 +42,6 @@ from portal.members.registry.updates import update_member
 
 api = OperationGroup("members", msg("Members and users"))
 READ, WRITE = Scope.members_read, Scope.members_write
-_IGNORED = Field(description="Read-only. It is ignored, so that a response can be sent back.")
 _COLLEAGUES = Field(
     max_length=MAX_COLLEAGUES, description="Everyone who is copied. Anyone left out loses access."
 )
@@ -91,10 +90,10 @@ class MemberEntry(RequestModel):
     has_left: Annotated[bool | None, Field(description="Whether the company has left the association.")] = (
         None
     )
-    id: Annotated[str | None, _IGNORED] = None
-    left_at: Annotated[str | None, _IGNORED] = None
-    signer_name: Annotated[str | None, _IGNORED] = None
-    signer_email: Annotated[str | None, _IGNORED] = None
+    id: Annotated[str | None, IGNORED] = None
+    left_at: Annotated[str | None, IGNORED] = None
+    signer_name: Annotated[str | None, IGNORED] = None
+    signer_email: Annotated[str | None, IGNORED] = None
 
     def row(self, default_country: str = "JP") -> members.MemberRow:
         """Convert the entry to a registry row."""
