@@ -14,7 +14,7 @@ UPDATES = {
     for path, item in DOCUMENT["paths"].items()
     for method in item.keys() & {"put", "patch"}
 }
-IGNORED = {"id", "left_at", "signer_name", "signer_email"}
+IGNORED = {"id", "left_at", "signer_name", "signer_email", "stage", "created_at"}
 
 
 def in_both_languages(text):
@@ -122,6 +122,12 @@ def test_omitting_a_field_changes_nothing(fill, name):
     for path, is_required, body in iter_omissions(resource.body, UPDATES[name][2]["schema"]):
         assert resource.send(body).status_code == (400 if is_required else 200), path
         assert resource.read() == stored, path
+
+
+def test_campaign_can_be_sent_back_unchanged(fill):
+    campaign = fill("edit_campaign")
+    stored = campaign.read()
+    assert campaign.send(stored).json == stored
 
 
 def test_empty_value_clears_only_itself(fill):
