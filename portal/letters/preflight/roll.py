@@ -17,10 +17,14 @@ from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 
 
 def check_dropped_members(session: Session, planned: PlannedLetter) -> Iterator[Finding]:
-    """Name the members that would leave the roll, as one does if voiding a signature removed its signer."""
+    """Name the members that would leave the roll although staff did not untick them.
+
+    One does if voiding a signature removed its signer.
+    """
     if not (rounds := list_letter_rounds(session, planned.letter.id)):
         return
     merged, member_ids = map_merged_ids(session), {line.member_id for line in planned.lines}
+    member_ids.update(planned.letter.unticked, planned.letter.dropped)
     dropped = [
         line
         for line in get_roll(session, rounds[0].id)
