@@ -10,16 +10,20 @@ from portal.campaigns.service import ensure_joined
 from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
+from portal.letters import supplements
 from portal.letters.models import Issue
 from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.members.people.appointments import dismiss_signer
+from portal.rehearsal import scenario
 from portal.sending import service as sending
+from portal.signoffs import service as signoffs
 from portal.signoffs.requests import dispatch
 from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.requests.service import request_signature
 from portal.signoffs.requests.stage import get_stage
 from portal.signoffs.requests.tokens import create_links
 from tests.conftest import make_actor
+from tests.sending.link_visitor import Visitor
 from tests.support.scenarios.sign_on_desk import Desk
 from tests.support.scenarios.unticking import FOUR, Unticking
 
@@ -48,6 +52,46 @@ def resend_without_acme(letter):
     letter.office.edit("Harbour fees", "Secret plan")
     letter.send(letter.save_signers({ACME: False}))
     return first
+
+
+def sign_and_issue(letter, view, address):
+    signer = Visitor(letter.app, address)
+    signer.press("Approve and sign", title="Counsel", naming="public").enter_code("Confirm and sign")
+    db.run(signoffs.close_round, letter.staff, round_id=view.id)
+    digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
+    db.run(signoffs.countersign_letter, letter.staff, round_id=view.id, **digests)
+    scenario.seal_letter(letter.staff, view.letter_id, letter.app.extensions["rensho-house"])
+
+
+@pytest.mark.parametrize("is_issued", [True, pytest.param(False, marks=pytest.mark.variation)])
+def test_link_to_the_draft_leads_to_the_supplement_that_the_company_was_added_to(letter, is_issued):
+    letter.circulate()
+    jane = Visitor(letter.app)
+    letter.save_signers({ACME: False})
+    view = letter.office.send("Delta GmbH, Dora Delta, dora@delta.example", rule="1")
+    sign_and_issue(letter, view, "dora@delta.example")
+    (issue_id,) = db.fetch(lambda session: [issue.id for issue in session.query(Issue)])
+    supplement_id = db.run(supplements.start_supplement, letter.staff, issue_id=issue_id)
+    letter.office.letter = db.fetch(drafting.load_letter, supplement_id)
+    view = letter.office.send(FOUR.splitlines()[0], rule="1")
+    assert "This is a different letter" not in jane.open(jane.link).text
+    if is_issued:
+        sign_and_issue(letter, view, jane.address)
+        assert "no longer open for comments" not in jane.open(jane.link).text
+        assert "Your company’s answer: Signed" in jane.start_session().text
+    else:
+        db.run(signoffs.cancel_round, letter.staff, round_id=view.id, reason="Too late.")
+        jane.open(jane.link).press("Related letters").enter_code()
+        assert "Supplement to" in jane.text
+
+
+def test_review_does_not_warn_about_a_company_that_staff_unticked(letter):
+    letter.office.send(FOUR)
+    letter.office.edit("keep", "freeze")
+    review = letter.save_signers({ACME: False})
+    assert "will be left out unless" not in review
+    letter.send(review, "circulate")
+    assert "will be left out unless" not in letter.save_signers({})
 
 
 def test_dropped_company_keeps_only_its_last_draft(letter):

@@ -11,6 +11,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.drafting.service import load_letter
 from portal.members.member_merge import list_company_ids
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
@@ -28,6 +29,7 @@ from portal.signoffs.requests.stage import (
     get_request_stage,
     get_stage,
 )
+from portal.signoffs.rounds.queries import get_round_row
 
 
 @db.cached_query
@@ -87,6 +89,7 @@ def choose_stage(
 
     That is its own letter while that is open, else its open supplement or the newest open letter at the same
     assurance level, else its own again. A colleague who only provides the works list has only the one letter.
+    If the letter was issued without the company, a supplement that it was added to counts as its own.
     Pass the stage of its *own* letter if that has been loaded since the transaction's last lock.
     """
     own = own or get_request_stage(session, row)
@@ -99,9 +102,19 @@ def choose_stage(
     if own.for_supporter and own.round:  # It may have missed the letter and signed a supplement.
         digest = own.round.revision_digest
         own = next(new for new in stages.values() if new.round and new.round.revision_digest == digest)
+    if not (own.round and own.round.leads_to_letter):
+        own = next((stage for stage in stages.values() if _readmits_to(session, stage, own)), own)
     others = sorted(stages.values(), key=lambda stage: not _is_supplement_of(stage, own))
     candidates = (stage for stage in (own, *others) if stage.assurance is own.assurance)
     return next((stage for stage in candidates if stage.is_open(at)), own)
+
+
+def _readmits_to(session: Session, stage: Stage, own: Stage) -> bool:
+    """Return True if *stage* is a live or issued supplement to the letter of *own*, whatever its text."""
+    if not (stage.round and stage.round.leads_to_letter and stage.assurance is own.assurance):
+        return False
+    original = load_letter(session, stage.letter_id).supplements
+    return original is not None and get_round_row(session, original.round_id).letter_id == own.letter_id
 
 
 def _is_supplement_of(stage: Stage, own: Stage) -> bool:
@@ -138,7 +151,8 @@ def find_bypassed_letter_id(
     letter_id = row.letter_id
     if letter_id == stage.letter_id or not stage.is_open(at):
         return None
-    return None if _is_supplement_of(stage, get_request_stage(session, row)) else letter_id
+    own = get_request_stage(session, row)
+    return None if _is_supplement_of(stage, own) or _readmits_to(session, stage, own) else letter_id
 
 
 def get_letter_request(session: Session, row: SignatureRequest, letter_id: str) -> SignatureRequest:
