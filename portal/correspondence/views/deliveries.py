@@ -83,6 +83,7 @@ def send(issue_id: str) -> ResponseReturnValue:
     form = forms.LetterEmailForm(
         data=defaults | _restore_email(key, draft) | {"default_note": draft.main.note}
     )
+    form.to.flags.required = not draft.earlier  # Afterwards, a copy can go alone.
     form.exhibits.choices = [(number, _label_file(file)) for number, file in draft.main.attachable.items()]
     email = letter_email.LetterEmail(
         to=[form.to.data or ""],
