@@ -11,6 +11,7 @@ from portal.core.actor import Actor
 from portal.core.permissions import Role
 from portal.core.recipient_lines import list_recipient_names
 from portal.identity.people.email_addresses import address_key
+from portal.identity.people.service import get_people_by_email
 from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
 from portal.members.people.appointments import is_former_signer
@@ -160,13 +161,25 @@ def queue_reminder_emails(
 
 
 def queue_receipt_emails(
-    session: Session, act: Actor, *, round_: RoundView, signoff_id: str, context: Mapping[str, Any]
+    session: Session,
+    act: Actor,
+    *,
+    round_: RoundView,
+    signoff_id: str,
+    context: Mapping[str, Any],
+    is_renamed: bool = False,
 ) -> None:
-    """Queue the receipt to every user of the acting member, and to the person who was asked to sign."""
+    """Queue the receipt to every user of the acting member, and to the person who was asked to sign.
+
+    If the actor corrected their name (*is_renamed*), their own copy addresses them under the new one.
+    """
     if act.member_id is None:
         return
     for seat in list_round_recipients(session, round_.id, [act.member_id]).get(act.member_id, ()):
-        _queue(session, act, f"signoffs/receipt:{signoff_id}:{seat.id}", seat, round_, context)
+        people = get_people_by_email(session, [seat.email]).values() if is_renamed else ()
+        is_own = any(person.id == act.person_id for person in people)
+        values = {**context, "reader": act.person_name, "is_own": True} if is_own else context
+        _queue(session, act, f"signoffs/receipt:{signoff_id}:{seat.id}", seat, round_, values)
 
 
 def build_link_secret(session: Session, act: Actor, recipient: _Reader) -> dict[str, str] | None:

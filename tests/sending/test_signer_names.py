@@ -50,6 +50,14 @@ def test_correction_is_offered_after_the_code_for_a_revised_letter_and_can_be_cl
     assert [one["evidence"]["person"]["name"] for one in case.list_receipts()] == [NEW, NEW, "Jane Smith"]
 
 
+def test_receipt_email_addresses_the_signer_under_the_corrected_name(case):
+    case.sign(signer_name=NEW)
+    (receipt,) = (text for text in read_mail(JANE) if text.startswith("Receipt"))
+    assert f"Dear {NEW}," in receipt
+    assert "You have signed the letter on behalf of your company." in receipt
+    assert "Jane Smith" not in receipt
+
+
 @pytest.mark.variation
 def test_invalid_correction_is_refused_before_the_code(app, case):
     signer = Visitor(app).press("Approve and sign", signer_name="Jane\u202e", **ANSWER)

@@ -151,7 +151,14 @@ def record_signoff(session: Session, act: Actor, new: NewSignoff) -> ReceiptView
         "works": row.works,
         "assurance": get_assurance(new.round.frame).value,
     }
-    emails.queue_receipt_emails(session, act, round_=new.round, signoff_id=row.id, context=email_context)
+    emails.queue_receipt_emails(
+        session,
+        act,
+        round_=new.round,
+        signoff_id=row.id,
+        context=email_context,
+        is_renamed=bool(new.requested_name),
+    )
     receipt = build_receipt_view(session, row, new.round)
     reversals.notify_former_signers(session, act, new.round, receipt.signoff)
     return receipt
