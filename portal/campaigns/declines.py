@@ -30,6 +30,11 @@ def has_declined(session: Session, campaign_id: str, member_ids: Collection[str]
     return _find_decline_time(session, campaign_id, tuple(member_ids)) is not None
 
 
+def was_dropped(session: Session, campaign_id: str, member_id: str) -> bool:
+    """Return True if staff unticked the company, and it has no other part in the case's letters."""
+    return _find_drop_time(session, campaign_id, (member_id,)) is not None
+
+
 def is_hidden_from(
     session: Session, campaign_id: str, member_ids: Collection[str], *, changed_at: datetime, is_public: bool
 ) -> bool:

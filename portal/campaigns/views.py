@@ -11,6 +11,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service
+from portal.campaigns.declines import was_dropped
 from portal.campaigns.forms import (
     CampaignForm,
     InvitationResponseForm,
@@ -121,6 +122,7 @@ def show(campaign_id: str) -> ResponseReturnValue:
         "campaigns/show.html",
         campaign=campaign,
         own=db.fetch(service.get_participant, campaign_id, act.member_id),
+        is_dropped=db.fetch(was_dropped, campaign_id, act.member_id),
         may_answer=service.may_answer_invitation(act),
         form=InvitationResponseForm(),
         leave_form=LeaveForm(),

@@ -28,6 +28,7 @@ from tests.support.scenarios.sign_on_desk import Desk
 from tests.support.scenarios.unticking import FOUR, Unticking
 
 ACME = "Acme, Inc."
+NO_LONGER_ASKED = "is no longer asking your company to sign this letter"
 
 
 @pytest.fixture
@@ -92,6 +93,29 @@ def test_review_does_not_warn_about_a_company_that_staff_unticked(letter):
     assert "will be left out unless" not in review
     letter.send(review, "circulate")
     assert "will be left out unless" not in letter.save_signers({})
+
+
+def test_dropped_company_is_told_on_its_own_pages_after_the_code(letter):
+    view = letter.office.send(FOUR)
+    jane = Visitor(letter.app).press("Approve and sign", title="Counsel", naming="public")
+    case_path = f"/campaigns/{view.campaign_id}"
+    assert "Taking part" in jane.enter_code("Confirm and sign").open(case_path).text
+    letter.office.edit("keep", "freeze")
+    letter.send(letter.save_signers({ACME: False}))
+    for path in (jane.link, case_path):
+        assert NO_LONGER_ASKED in jane.open(path).text
+        assert "No longer asked" in jane.text
+        assert not any(label in jane.text for label in ("Signing cancelled", "Taking part"))
+    assert "no longer ask" not in open_acme_link(letter).lower()
+
+
+@pytest.mark.variation
+def test_company_dropped_from_a_draft_is_told_after_the_code(letter):
+    letter.circulate()
+    jane = Visitor(letter.app).start_session()
+    letter.send(letter.save_signers({ACME: False}))
+    assert NO_LONGER_ASKED in jane.open(jane.link).text
+    assert NO_LONGER_ASKED not in open_acme_link(letter)
 
 
 def test_dropped_company_keeps_only_its_last_draft(letter):

@@ -233,6 +233,7 @@ class DraftPage:
     has_joined: bool = False
     submission: works.SubmissionView | None = None
     has_related: bool = False
+    is_dropped: bool = False
     since: UnseenChanges | None = None
 
 
@@ -252,13 +253,14 @@ def get_own_page(session: Session, act: Actor, *, letter_id: str) -> DraftPage:
         if act.grant
         else requests.find_signer(session, stage, member_id)
     )
+    is_dropped = member_id in drafting.load_letter(session, letter_id).dropped
     return replace(
         _build_draft_page(session, act, stage, request),
         since=get_unseen_changes(
             session, act, stage, member_id, find_last_approved_revision(session, letter_id, member_id)
         ),
-        has_joined=campaigns.has_joined(session, stage.campaign_id, member_id)
-        and member_id not in drafting.load_letter(session, letter_id).dropped,
+        has_joined=campaigns.has_joined(session, stage.campaign_id, member_id) and not is_dropped,
+        is_dropped=is_dropped,
         submission=submission if submission and submission.state != "returned" else None,
     )
 

@@ -129,6 +129,8 @@ class SigningPage:
     is_copy: bool = False
     """Whether the reader is a colleague who is copied, and cannot answer."""
     has_left: bool = False
+    is_dropped: bool = False
+    """Whether staff unticked the company. That may follow from its answer, so a link does not show it."""
     needs_name: bool = False
     """Whether the request named nobody, so that the reader must give a name to sign."""
     changed_parts: Sequence[str] = ()
@@ -242,6 +244,8 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
         own=own,
         is_copy=bool(act.grant and act.grant.is_copy),
         has_left=act.has_left,
+        is_dropped=not view.leads_to_letter
+        and line.member_id in drafting.load_letter(session, view.letter_id).dropped,
         needs_name=bool(act.grant and act.grant.needs_name),
         next_round_id=latest.round.id if latest and latest.round.id != view.id else None,
         own_name=act.person_name,
