@@ -9,7 +9,8 @@ from typing import Any, Final
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import msg
 from portal.core.recipient_lines import get_recipient_lines, list_recipient_blocks
-from portal.lib.company_names import get_legal_key
+from portal.lib.company_names import get_legal_key, strip_legal_form
+from portal.lib.name_changes import NameChange, compare_spellings
 from portal.members.registry.printing import check_address, check_printable
 
 KEYS: Final = ("recipients", "cc")
@@ -61,6 +62,40 @@ def is_same_organization(one: Mapping[str, Any], other: Mapping[str, Any]) -> bo
     """Return whether two addressees have the same names, apart from a translation that only one has."""
     first, second = (set(map(get_legal_key, filter(None, each["names"].values()))) for each in (one, other))
     return bool(first and second) and (first <= second or second <= first)
+
+
+def is_same_or_respelled(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
+    """Like `is_same_organization`, but allow for a corrected spelling or legal form. Statements match."""
+    first, second = (list(filter(None, each["names"].values())) for each in (one, other))
+    return bool(first) == bool(second) and any(
+        all(any(_is_respelled(name, each) for each in others) for name in names)
+        for names, others in ((first, second), (second, first))
+    )
+
+
+def _is_respelled(old: str, new: str) -> bool:
+    pairs = ((old, new), (strip_legal_form(old) or old, strip_legal_form(new) or new))
+    return any(compare_spellings(*pair) is not NameChange.other for pair in pairs)
+
+
+def remove_carried_over(
+    addressee: Mapping[str, Any], previous: Mapping[str, Any], *, with_lists: bool
+) -> dict[str, Any]:
+    """Return *addressee* without the details that are still those of *previous*, another organization.
+
+    Its further recipients and copies are removed only *with_lists*.
+    """
+    addressee = normalize_addressee(addressee, {})
+    result = dict(addressee)
+    for key in ("names", "office", "person", "address"):
+        if texts := addressee.get(key):
+            old = previous.get(key) or {}
+            edited = {code: text for code, text in texts.items() if text != old.get(code)}
+            result[key] = edited or ({"en": []} if key == "address" else None)
+    for key in ("email", *(KEYS if with_lists else ())):
+        if addressee.get(key) and addressee[key] == previous.get(key):
+            result[key] = None
+    return normalize_addressee(result | {"names": result["names"] or addressee["names"]}, {})
 
 
 def remove_recipients(addressee: Mapping[str, Any]) -> dict[str, Any]:

@@ -44,10 +44,11 @@ from portal.campaigns.participation import (
 from portal.campaigns.recipients import (
     get_recipient_lists,
     is_name_missing,
-    is_same_organization,
+    is_same_or_respelled,
     list_addressee_errors,
     list_recipient_errors,
     normalize_addressee,
+    remove_carried_over,
 )
 from portal.campaigns.sharing import require_shareable
 from portal.campaigns.signing_rounds import has_live_round
@@ -209,14 +210,14 @@ def update_campaign(
     collects_works: bool | None = None,
     strict: bool | None = None,
     letter_options: LetterOptions | None = None,
-    is_email_confirmed: bool = False,
+    is_addressee_confirmed: bool = False,
 ) -> CampaignView:
     """Update a campaign. Raises `ValidationError` or `NotFound`.
 
     *collects_works*, *strict*, *letter_options* and the addressee's ``recipients`` and ``cc`` keep their
     values if omitted. A letter cannot become a statement, or the reverse, while signatures depend on it.
-    Naming another organization clears an unchanged email address, which forms carry over without asking,
-    unless *is_email_confirmed*.
+    Naming another organization clears the unchanged details, which forms carry over without asking, unless
+    *is_addressee_confirmed*. Further recipients and copies are cleared only once a letter has been sent.
     """
     require_permission(act, Permission.campaign_edit)
     row = db.lock_row(session, Campaign, campaign_id)
@@ -228,9 +229,9 @@ def update_campaign(
             "has been approved. Cancel signing or start a new letter."
         )
         raise ValidationError([FieldError("statement", message)])
-    is_carried_over = not is_email_confirmed and addressee.get("email") == row.addressee.get("email")
-    if is_carried_over and addressee.get("email") and not is_same_organization(addressee, row.addressee):
-        addressee["email"] = None
+    if not (is_addressee_confirmed or is_same_or_respelled(addressee, row.addressee)):
+        was_sent = has_live_round(session, campaign_id)
+        addressee = remove_carried_over(addressee, row.addressee, with_lists=was_sent)
     if collects_works is not None and collects_works != row.collects_works:
         check_setting_can_change(session, campaign_id)
         row.collects_works = collects_works

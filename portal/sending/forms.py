@@ -24,16 +24,8 @@ from wtforms.widgets import CheckboxInput
 from portal import db
 from portal.campaigns.forms import ORDER_LABELS, LetterOptionsForm
 from portal.campaigns.letter_options import CONTACT_FIELDS
-from portal.campaigns.recipients import format_recipients, parse_recipients
-from portal.core.i18n.messages import get_localized_text
 from portal.core.permissions import Permission
-from portal.drafting.forms.letters import NewLetterForm
-from portal.drafting.imports.addressees import (
-    MAX_ADDRESS,
-    build_addressee,
-    suggest_addressee,
-)
-from portal.drafting.imports.conventions import RECIPIENT_LABEL
+from portal.drafting.forms.addressed_letter import AddressedLetterForm
 from portal.drafting.imports.letterhead import Letterhead, guess_postal_address
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.reader import ImportedLetter
@@ -63,18 +55,11 @@ _TERM_FIELDS: Final = (
     "signatory_style", "locations", "cites_list", "issuers", "sign_on", "eligibility", "recipient_language",
     *(f"contact_{key}" for key in CONTACT_FIELDS),
 )  # fmt: skip
-_RECIPIENT_DETAILS: Final = frozenset({"person", "office", "address", "recipients"})
 
 
-class LetterForm(NewLetterForm):
+class LetterForm(AddressedLetterForm):
     """A new letter with its recipients. Without any, it is a statement."""
 
-    addressee = StringField(_l("Recipient"), validators=[Length(max=200)])
-    person = StringField(_l("For the attention of (optional)"), validators=[Length(max=200)])
-    office = StringField(_l("Job title or department (optional)"), validators=[Length(max=200)])
-    address = TextAreaField(_l("Postal address (optional)"), validators=[Length(max=MAX_ADDRESS)])
-    recipients = TextAreaField(_l("Additional recipients (optional)"), validators=[Length(max=5000)])
-    cc = TextAreaField(_l("Copies to (optional)"), validators=[Length(max=5000)])
     collects_works = BooleanField(_l("Collect works lists"))
     own_address = TextAreaField(_l("Your association’s address (optional)"), validators=[Length(max=1_000)])
 
@@ -106,39 +91,9 @@ class LetterForm(NewLetterForm):
         self.offers_address = bool(lines)
         return {"own_address": "\n".join(lines)} if self.offers_address else {}
 
-    def validate_addressee(self, field: StringField) -> None:
-        """Require a name, unless the user can have chosen a statement or the recipient of a copied letter."""
-        has_details = any((self[name].data or "").strip() for name in _RECIPIENT_DETAILS)
-        is_required = has_details or self.start.data == "template"
-        if is_required and not (field.data or "").strip():
-            raise StopValidation(_l("Enter the letter’s recipient."))
-
     def detect_values(self, imported: ImportedLetter) -> dict[str, str]:
-        """Return the letter's subject, recipients and copies. Another recipient does not get its address."""
-        detected = suggest_addressee(imported, self._load_letterhead())
-        shown, typed = self.shown_values, (self.addressee.data or "").strip()
-        name = get_localized_text(detected["names"], "en")
-        is_correction = typed and shown.keys() & _RECIPIENT_DETAILS
-        is_same = is_correction or typed in {name, shown.get("addressee", "")}
-        return super().detect_values(imported) | {
-            "addressee": name,
-            **{key: detected[key]["en"] if is_same and detected[key] else "" for key in ("person", "office")},
-            "address": "\n".join(detected["address"]["en"] if is_same else ()),
-            "recipients": format_recipients(detected) if is_same else "",
-            "cc": "\n".join(detected["cc"]),
-            **self._offer_address(imported),
-        }
-
-    @property
-    def recipient_label(self) -> str:
-        """The source's label for its recipients, such as "To:", which the address block does not print."""
-        blocks = self.pending.assignments if self.pending else ()
-        labels = (
-            RECIPIENT_LABEL.match(block.text.split("\n")[0])
-            for block in blocks
-            if block.part is Part.recipient
-        )
-        return next((label[0].strip() for label in labels if label), "")
+        """Add the association's address to the letter's subject, recipients and copies."""
+        return super().detect_values(imported) | self._offer_address(imported)
 
     @property
     def needs_input(self) -> bool:
@@ -148,16 +103,7 @@ class LetterForm(NewLetterForm):
 
     def get_campaign_values(self) -> dict[str, Any]:
         """Return the ``addressee`` and ``collects_works`` of the letter's campaign."""
-
-        def split(name: str) -> list[str]:
-            return [line.strip() for line in (self[name].data or "").splitlines() if line.strip()]
-
-        name, person, office = (
-            " ".join((field.data or "").split()) for field in (self.addressee, self.person, self.office)
-        )
-        addressee = build_addressee(name, split("address"), (), split("cc"), person, office)
-        addressee |= parse_recipients(self.recipients.data or "")
-        return {"addressee": addressee, "collects_works": bool(self.collects_works.data)}
+        return {"addressee": self.read_addressee(), "collects_works": bool(self.collects_works.data)}
 
 
 class SignOnLinkForm(Form):

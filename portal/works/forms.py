@@ -22,13 +22,14 @@ from wtforms import (
 from wtforms.validators import DataRequired, InputRequired, Length, Optional, ValidationError
 from wtforms.widgets import CheckboxInput, HiddenInput, ListWidget
 
+from portal.lib import readings
 from portal.lib.spreadsheets.formulas import escape_formula
 from portal.web.context import current_language
 from portal.web.forms import Form, validate_year
 from portal.web.imports import TABLE_FILE_TYPES
 from portal.works.claim_rules import DIFFERENT_WORKS, NOT_OURS, ClaimAnswer
 from portal.works.dto import OwnClaim
-from portal.works.fields import cell_parsers, cell_text, readings
+from portal.works.fields import cell_parsers, cell_text
 from portal.works.fields.columns import WorkField
 from portal.works.fields.territories import format_territories
 from portal.works.fields.work import (

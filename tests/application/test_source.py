@@ -135,6 +135,7 @@ def test_only_listed_modules_interpolate_unescaped_text_into_regexes() -> None:
         "portal/letters/privacy.py",  # Escapes each word first.
         # These combine constant parts of a pattern.
         "portal/signoffs/corrections/recipient_names.py",
+        "portal/lib/name_changes.py",
         "portal/drafting/imports/assembly.py",
         "portal/drafting/imports/ending.py",
         "portal/drafting/imports/letterhead.py",

@@ -49,15 +49,15 @@ PAGES = ["editor", "settings"]
 @pytest.mark.parametrize("name", PAGES)
 def test_different_fields_merge_and_one_field_asks(tabs, name):
     first, second, third = tabs.open("editor"), tabs.open(name), tabs.open(name)
-    tabs.save(first, addressee_en="Harbour Board", recipients="Vantix Ltd\r\n1 Quay Street")
-    assert tabs.save(second, addressee_ja="港湾委員会").status_code == 303
-    assert tabs.read("addressee_en", "addressee_ja") == ["Harbour Board", "港湾委員会"]
+    tabs.save(first, office_en="Harbour Board", recipients="Vantix Ltd\r\n1 Quay Street")
+    assert tabs.save(second, office_ja="港湾委員会").status_code == 303
+    assert tabs.read("office_en", "office_ja") == ["Harbour Board", "港湾委員会"]
 
     question = tabs.save(third, recipients="Quillon Ltd", cc="Ida Clerk")
     assert "changed this to “Vantix Ltd / 1 Quay Street”" in html.unescape(question.text)
     assert tabs.read("recipients", "cc") == ["Vantix Ltd\n1 Quay Street", ""]
     assert tabs.save(question).status_code == 303
-    assert tabs.read("addressee_ja", "recipients", "cc") == ["港湾委員会", "Quillon Ltd", "Ida Clerk"]
+    assert tabs.read("office_ja", "recipients", "cc") == ["港湾委員会", "Quillon Ltd", "Ida Clerk"]
 
 
 @pytest.mark.variation

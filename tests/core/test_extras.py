@@ -8,7 +8,7 @@ import pytest
 from portal.config import ROOT
 from portal.core import extras
 from portal.core.extras import PKCS11, POSTGRES, READINGS, S3, MissingExtraError
-from portal.works.fields import readings
+from portal.lib import readings
 from tests.cli.runner import run_command
 
 

@@ -252,7 +252,7 @@ def edit_campaign(
         body.addressee.require_given(fields, current.addressee.model_dump(), "addressee.")
     return _serialize_campaign(
         campaigns.update_campaign(
-            session, act, campaign_id=campaign_id, is_email_confirmed=True, **entry.values()
+            session, act, campaign_id=campaign_id, is_addressee_confirmed=True, **entry.values()
         )
     )
 

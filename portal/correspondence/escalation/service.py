@@ -2,26 +2,31 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
 from datetime import date
+from typing import Any
 
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.campaigns import sharing
+from portal.campaigns.recipients import is_same_or_respelled
 from portal.config.settings import Settings
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import service
-from portal.correspondence.chronology import get_chronology
+from portal.correspondence.case_demands import compute_case_status
+from portal.correspondence.chronology import Chronology, get_chronology
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.escalation import documents, mandates
 from portal.correspondence.escalation.follow_up import build_follow_up_letter
 from portal.correspondence.escalation.suggestions import EscalationStep
 from portal.drafting import follow_ups
 from portal.drafting.composition.brief import brief_from_json
+from portal.drafting.readdressing import restore_recipient
 from portal.drafting.service import LetterView, load_letter
 from portal.drafting.text.document import Block, Document
 from portal.evidence.service import load_exhibits
@@ -78,7 +83,8 @@ def start_follow_up_letter(
 ) -> LetterView:
     """Start a letter that repeats the case's unmet demands, if any. It is edited and signed like any other.
 
-    Raise `Conflict` if every demand is met, and `ValidationError` unless *deadline* is in the future.
+    It has the recipient of the letter that it follows up. Raise `Conflict` if every demand is met, and
+    `ValidationError` if *deadline* is not in the future or an unissued letter has another recipient.
     """
     require_permission(act, Permission.letter_create)
     issue, case = _load_case(session, act, issue_id, today, zone)
@@ -89,6 +95,7 @@ def start_follow_up_letter(
     text = build_follow_up_letter(
         case, deadline, has_exhibits=bool(load_exhibits(session, issue.campaign_id))
     )
+    restore_recipient(session, act, issue.letter_id, case.letter["addressee"])
     return follow_ups.create_follow_up_letter(session, act, letter_id=issue.letter_id, text=text)
 
 
@@ -100,6 +107,7 @@ def _load_case(
     letters.require_in_force(issue)
     zone = zone or members.get_association(session).settings.get("timezone") or Settings.timezone
     chronology = get_chronology(session, act, campaign_id=issue.campaign_id, zone=zone, today=today)
+    chronology = _limit_to_recipient(chronology, case.letter["addressee"], today)
     in_force = [
         _load_letter(session, act, entry.issue.id)
         for entry in chronology.view.issues
@@ -112,6 +120,30 @@ def _load_case(
         today=today,
         letters=in_force,
         removed_names=list_removed_names(session, issue.campaign_id),
+    )
+
+
+def _limit_to_recipient(chronology: Chronology, addressee: Mapping[str, Any], today: date) -> Chronology:
+    """Omit the case's letters to other organizations, with their demands and events."""
+    own = {
+        entry.issue.id: entry
+        for entry in chronology.view.issues
+        if entry.issue.editions
+        and is_same_or_respelled(entry.issue.editions[0].projection["addressee"], addressee)
+    }
+    responses = [response for entry in own.values() for response in entry.responses]
+    responses.sort(key=lambda response: response.received_at)
+    demands = []
+    for status in chronology.view.demands:
+        mentions = [mention for mention in status.mentions if mention.issue.id in own]
+        if len(mentions) == len(status.mentions):
+            demands.append(status)
+        elif any(mention.issue.is_in_force for mention in mentions):
+            demands.append(compute_case_status(mentions, responses, today))
+    return replace(
+        chronology,
+        view=replace(chronology.view, issues=tuple(own.values()), demands=tuple(demands)),
+        events=tuple(event for event in chronology.events if not event.issue or event.issue.id in own),
     )
 
 

@@ -6,12 +6,15 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from difflib import SequenceMatcher
 from typing import Any
+from urllib.parse import parse_qsl
 
 from sqlalchemy.orm import Session
+from wtforms import HiddenField
 
 from portal.campaigns import service as campaigns
 from portal.campaigns.forms import RecipientForm, format_addressee
-from portal.campaigns.recipients import list_address_lines
+from portal.campaigns.recipients import is_same_or_respelled, list_address_lines, remove_carried_over
+from portal.campaigns.signing_rounds import has_live_round
 from portal.core.actor import Actor
 from portal.core.i18n.salutations import strip_honorific
 from portal.drafting.docx.inside_address import format_inside_address
@@ -24,10 +27,14 @@ from portal.drafting.imports.reader import ImportedLetter
 class EditorRecipientForm(RecipientForm):
     """The recipient's fields, which are used only if the form has ``saved_recipient``."""
 
+    opened_recipient = HiddenField()
+    """The first ``saved_recipient`` of the page. Autosave may since have stored a half-typed name."""
+
     def show_recipient(self, addressee: Mapping[str, Any]) -> None:
         """Fill in the stored addressee."""
         values = format_addressee(addressee)
         self.remember_stored(values)
+        self.opened_recipient.data = self.opened_recipient.data or self.saved_recipient.data
         for name, value in values.items():
             self[name].data = value
 
@@ -88,16 +95,24 @@ class EditorRecipientForm(RecipientForm):
         edited += ["recipient_lines"] if "recipients" in edited else []
         campaigns.lock_campaign(session, campaign_id)
         campaign = campaigns.get_campaign(session, act, campaign_id)
+        first_values = dict(parse_qsl(self.opened_recipient.data or ""))
+        opened = RecipientForm(None, data=first_values, meta={"csrf": False}).read_addressee()
+        is_other = bool(first_values) and not is_same_or_respelled(self.read_addressee(), opened)
         self.merge_stored(format_addressee(campaign.addressee))
-        changes = {key: value for key, value in self.read_addressee().items() if key in edited}
+        changes = {key: value for key, value in self.read_addressee().items() if is_other or key in edited}
+        addressee = {**campaign.addressee, **changes}
+        if is_other:
+            kept = remove_carried_over(addressee, opened, with_lists=has_live_round(session, campaign_id))
+            addressee = {"recipients": [], "cc": [], **kept, "email": None}
         campaigns.update_campaign(
             session,
             act,
             campaign_id=campaign_id,
             title=campaign.title,
-            addressee={**campaign.addressee, **changes},
+            addressee=addressee,
             summary=campaign.summary,
             order_rule=campaign.order_rule,
+            is_addressee_confirmed=bool(first_values),
         )
 
 

@@ -320,7 +320,7 @@ def _save_edited(act: Actor, view: LetterView, form: Any) -> None:
 
     saved = db.run(save, act)
     if form.list_recipient_edits():
-        form.show_recipient(form.read_addressee())
+        form.show_recipient(db.fetch(load_campaign, view.campaign_id).addressee)
     for code in texts:
         _set_base_version(form, saved[code])
 

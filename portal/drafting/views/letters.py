@@ -9,6 +9,7 @@ from typing import Final
 
 from flask import Response, redirect, render_template, request, send_file, url_for
 from flask.typing import ResponseReturnValue
+from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
@@ -21,8 +22,10 @@ from portal.drafting import service
 from portal.drafting.composition.brief import FORMAT, brief_from_toml
 from portal.drafting.discussion.proposal_queries import count_open_by_passage
 from portal.drafting.docx.inside_address import format_inside_address
+from portal.drafting.forms.addressed_letter import RelatedLetterForm
 from portal.drafting.forms.letters import NewLetterForm
 from portal.drafting.imports import service as imports
+from portal.drafting.readdressing import take_recipient
 from portal.drafting.service import RevisionView, order_languages
 from portal.drafting.text.redline import DiffKind, RedlineGroup, group_redline_rows
 from portal.drafting.views.base import bp
@@ -172,7 +175,7 @@ def new(campaign_id: str) -> ResponseReturnValue:
     """Start a letter. Saved answers to the template's questionnaire (TOML) are accepted too."""
     act = current_actor()
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
-    form = NewLetterForm()
+    form = NewLetterForm() if campaign.is_statement else RelatedLetterForm()
     form.offer_copies(act)
     if form.is_submitted():
         with form.catch_errors(ValidationError, inline=False):
@@ -198,9 +201,15 @@ def _create_letter(act: Actor, campaign_id: str, form: NewLetterForm) -> Respons
     if (imported := form.confirm_import(upload)) is None:
         return None
     files = current_installation().files
-    letter = db.run(
-        imports.create_imported_letter, act, campaign_id=campaign_id, imported=imported, files=files
-    )
+
+    def create(session: Session, act: Actor) -> service.LetterView:
+        if isinstance(form, RelatedLetterForm):
+            take_recipient(session, act, campaign_id, form.read_addressee())
+        return imports.create_imported_letter(
+            session, act, campaign_id=campaign_id, imported=imported, files=files
+        )
+
+    letter = db.run(create, act)
     if imported.pdf:
         form.discard_pdf()
         return redirect(url_for("drafting.edit", letter_id=letter.id), 303)

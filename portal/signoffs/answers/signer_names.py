@@ -15,8 +15,9 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor, FactorKind
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.lib.name_changes import NameChange
 from portal.signoffs import tally
-from portal.signoffs.corrections.recipient_names import NameChange, compare_names
+from portal.signoffs.corrections.recipient_names import compare_names
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.quorum.rules import LocalizedName
 from portal.signoffs.requests.models import HAS_ENDED, LETTERS, SignatureRequest

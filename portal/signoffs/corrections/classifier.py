@@ -25,8 +25,8 @@ from portal.drafting.text.document import Block, BlockKind, Document, SubjectSty
 from portal.drafting.text.inline import iter_links, parse_inline
 from portal.drafting.text.lists import format_label
 from portal.drafting.text.quantities import extract_quantities
+from portal.lib import readings
 from portal.signoffs.corrections import punctuation
-from portal.works.fields import readings
 
 
 class ChangeCategory(StrEnum):

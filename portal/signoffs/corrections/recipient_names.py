@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import re
-import unicodedata
 from collections.abc import Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
-from enum import IntEnum
 from typing import Any, Final
 
 from portal.core.i18n.salutations import strip_honorific
@@ -14,13 +12,8 @@ from portal.core.patterns import compile_lazily
 from portal.core.recipient_lines import list_recipient_blocks
 from portal.drafting.imports.addressees import PUBLIC_BODY
 from portal.drafting.imports.conventions import ADDRESSED, JOB_TITLE, ORGANIZATION
-from portal.lib.company_names import get_legal_key
-from portal.works.fields.readings import suggest_reading
+from portal.lib.name_changes import POST_NOMINAL, NameChange, compare_spellings, split_name
 
-_HONORIFIC: Final = compile_lazily(
-    r"^(?:(?:the|rt|right|hon|honou?rable|mrs?|ms|mx|miss|dr|doctor|prof|professor"
-    r"|sir|dame|lord|lady|baron|baroness|rev|reverend|senator|judge|councillor|cllr)[. ]+)+"
-)
 _OTHER_TITLE: Final = compile_lazily(
     r"\b(?:minister|commissioner|mayor|editor|publisher|registrar|clerk|governor|ambassador|principal"
     r"|lead|advis[eo]r|assistant|coordinator|administrator|attorney|solicitor|owner|[es]?vp|c[fil]o)\b"
@@ -29,9 +22,8 @@ _OTHER_TITLE: Final = compile_lazily(
 )
 _PERSONAL_NAME: Final = compile_lazily(r"(?!The )[A-Z][\w.’'-]*(?: [A-Z][\w.’'-]*){1,2}")
 _FORWARDING: Final = compile_lazily(r"\bc/o\b|\bcare of\b|気付|様方", re.IGNORECASE)
-_POST_NOMINAL: Final = r"(?-i:M\.?P|M[ES]P|ML[AC]|[KQ]\.?C|JP|[CDKMO]BE|[CDKMO]NZM|OAM|FRS|Ph\.?D|Esq)\b\.?"
 _SEPARATOR: Final = compile_lazily(
-    rf", (?!(?:inc|incorporated|ltd|limited|llc)\b|{_POST_NOMINAL})| at ", re.IGNORECASE
+    rf", (?!(?:inc|incorporated|ltd|limited|llc)\b|{POST_NOMINAL})| at ", re.IGNORECASE
 )
 _UNIT: Final = (
     r"(?:(?:level|floor|suite|ste|unit|room|flat|building|block)\.? #?[a-z]?\d[\w-]*|(?:\d+\w*|ground) floor)"
@@ -51,18 +43,7 @@ _POSTAL_DETAIL: Final = compile_lazily(
     r"|(?:ビル|\d ?[階F]|号室)$|^\w{2,3}[都道府県](?:\w+[市区町村])?$",
     re.IGNORECASE,
 )
-_LINKING_WORDS: Final = frozenset({"and", "for", "of", "the"})
 _JAPANESE: Final = compile_lazily(r"[\u3040-\u9fff]")
-_KANJI: Final = compile_lazily(r"[\u3400-\u9fff]")
-
-
-class NameChange(IntEnum):
-    """How far names differ: a ``typo`` is one letter, and ``other`` may be someone else."""
-
-    same = 0
-    typo = 1
-    spelling = 2
-    other = 3
 
 
 def compare_recipients(before: Mapping[str, Any], after: Mapping[str, Any]) -> NameChange:
@@ -150,35 +131,11 @@ def _find_names(lines: Sequence[str], *, has_person: bool) -> list[str]:
 
 
 def _split_name(name: str) -> list[str]:
-    """Return a name's words without case, accents, punctuation, linking words and a person's titles."""
-    name = re.sub(rf"(?:,? {_POST_NOMINAL})+$", "", name)
-    text = re.sub(r"[\u0300-\u036f]", "", unicodedata.normalize("NFKD", strip_honorific(name).casefold()))
-    text = _HONORIFIC.sub("", unicodedata.normalize("NFC", text))
+    """Return a name's words as `split_name` does, and also without a person's job title."""
     is_person = ADDRESSED.match(name) or name.endswith(("様", "殿"))
-    words = re.findall(r"\w+", _OTHER_TITLE.sub("", JOB_TITLE.sub("", text)) if is_person else text)
-    return [word for word in words if word not in _LINKING_WORDS] or [text]
+    return split_name(name, lambda text: _OTHER_TITLE.sub("", JOB_TITLE.sub("", text)) if is_person else text)
 
 
 def compare_names(before: str, after: str) -> NameChange:
     """Return how far two names differ, ignoring titles, accents and the spelling of a legal form."""
-    old, new = _split_name(before), _split_name(after)
-    legal_keys = {get_legal_key(strip_honorific(name)) for name in (before, after)}
-    if "".join(old) == "".join(new) or len(legal_keys) == 1:
-        return NameChange.same
-    if len(old) != len(new):
-        return NameChange.other
-    pairs = zip(old, new, strict=True)
-    changes = [_compare_words(*pair) for pair in pairs if get_legal_key(pair[0]) != get_legal_key(pair[1])]
-    return max([*changes, NameChange(min(len(changes), NameChange.other))])
-
-
-def _compare_words(old: str, new: str) -> NameChange:
-    length = max(len(old), len(new))
-    edits = length - sum(block.size for block in SequenceMatcher(None, old, new).get_matching_blocks())
-    if edits > 2 or re.findall(r"\d", old) != re.findall(r"\d", new):
-        return NameChange.other
-    if _KANJI.findall(old) != _KANJI.findall(new):
-        # One character separates 総務省 from 法務省, so the reading must stay the same.
-        is_homophone = suggest_reading(old) == suggest_reading(new) != ""
-        return NameChange(edits) if is_homophone else NameChange.other
-    return NameChange(edits) if length > 3 * edits else NameChange.other
+    return compare_spellings(before, after, _split_name)

@@ -14,7 +14,8 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.works.fields import cell_text, readings
+from portal.lib import readings
+from portal.works.fields import cell_text
 from portal.works.fields.columns import WorkField
 from portal.works.fields.validation import WorkColumns
 from portal.works.lists import service as lists

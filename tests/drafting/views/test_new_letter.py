@@ -70,7 +70,10 @@ def edit(staff, scenario, **data):
 def test_a_pasted_letter_opens_in_the_editor_after_its_parts_are_shown(staff, scenario):
     forms = lxml.html.fromstring(start(staff, scenario, text=GERMAN).text).forms
     (form,) = (form for form in forms if "detected" in form.inputs)
-    assert "{#" not in staff.get(start(staff, scenario, **dict(form.form_values())).location).text
+    path, fields = f"/campaigns/{scenario.campaign_id}/letters/new", dict(form.form_values())
+    editor = staff.post(path, data=fields).location
+    scenario.letter_id = editor.split("/")[-2]
+    assert "{#" not in staff.get(editor).text
     assert list(read_texts(scenario)) == ["de"]
 
 

@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 
 from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
+from portal.lib import readings
 from portal.works import service as works
-from portal.works.fields import readings
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists import missing_readings
 from tests.application.html_checks import page, text_of

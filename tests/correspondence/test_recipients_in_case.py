@@ -1,0 +1,108 @@
+"""Each letter of a case has its own recipient, although the case stores only the current one."""
+
+from datetime import date
+
+import lxml.html
+import pytest
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.campaigns.forms import format_addressee
+from portal.core.errors import ValidationError
+from portal.correspondence.escalation import documents
+from portal.correspondence.escalation import service as escalation
+from tests.application.small_app import client_of, submit
+from tests.signoffs.scenario import AT
+from tests.support.scenarios.corrections import change_recipient
+
+pytestmark = pytest.mark.integration
+
+AUTOSAVE = {"HX-Request": "true"}
+MINISTRY = "Ministry of Economy, Trade and Industry"
+LETTER = (
+    f"{MINISTRY}\n1-3-1 Kasumigaseki\nTokyo\n\nRe: Fees\n\nDear Minister,\n\nPlease act.\n\nYours faithfully,"
+)
+COMPANY = {
+    "names": {"en": "Cloud Labs Inc.", "ja": "クラウド社"},
+    "person": {"en": "Pat Lee"},
+    "address": {"en": ["1 Cloud Way"], "ja": ["クラウド通り1"]},
+    "cc": ["Ida Clerk"],
+}
+
+
+def read_form(response, field):
+    (form,) = lxml.html.fromstring(response.text).xpath(f"//form[.//*[@name='{field}']]")
+    return dict(form.form_values())
+
+
+def read_addressee(issued):
+    return db.fetch(campaigns.load_campaign, issued.scenario.campaign_id).addressee
+
+
+def list_details(issued):
+    return [value for value in format_addressee(read_addressee(issued)).values() if value]
+
+
+def paste_related_letter(app, issued, text=LETTER):
+    scenario = issued.scenario
+    staff, path = client_of(app, scenario.staff), f"/campaigns/{scenario.campaign_id}/letters/new"
+    response = submit(staff, path, text=text)
+    if response.status_code == 200:
+        response = staff.post(path, data=read_form(response, "addressee"))
+    assert response.status_code == 303
+    scenario.letter_id = response.location.split("/")[-2]
+
+
+def test_follow_up_and_drafts_ignore_a_related_letter_to_another_organization(app_and_letter):
+    app, issued = app_and_letter
+    first = issued.letter.editions[0].projection["addressee"]
+    paste_related_letter(app, issued)
+    assert list_details(issued) == [MINISTRY, "1-3-1 Kasumigaseki\nTokyo"]
+    issued.scenario.publish()
+    with pytest.raises(ValidationError):
+        issued.run(escalation.start_follow_up_letter, deadline=date(2027, 9, 1), today=AT.date())
+    related = issued.issue_with(0, 2)
+    assert related.editions[0].projection["addressee"]["names"] == {"en": MINISTRY}
+
+    for purpose in ("statement", "regulator"):
+        draft = issued.run(escalation.build_escalation_draft, purpose=purpose, today=AT.date())
+        text = documents.render_document_text(draft, "en")
+        assert issued.letter.reference in text
+        assert related.reference not in text
+    assert issued.issue_follow_up().editions[0].projection["addressee"] == first
+
+
+@pytest.mark.parametrize(
+    ("page", "names", "expected"),
+    [
+        ("settings", [MINISTRY], [MINISTRY]),
+        ("editor", ["Minis", MINISTRY], [MINISTRY]),
+        pytest.param("settings", ["Clowd Labs"], None, marks=pytest.mark.variation),
+        pytest.param("editor", ["Clo", "Clowd Labs Inc."], None, marks=pytest.mark.variation),
+    ],
+)
+def test_only_another_organization_loses_unchanged_details(app_and_letter, page, names, expected):
+    app, issued = app_and_letter
+    scenario = issued.scenario
+    paste_related_letter(app, issued, LETTER[LETTER.index("Re:") :])
+    change_recipient(scenario.staff, scenario.campaign_id, **COMPANY)
+    before, staff = list_details(issued), client_of(app, scenario.staff)
+    path = f"/drafts/{scenario.letter_id}" if page == "editor" else f"/campaigns/{scenario.campaign_id}"
+    fields = read_form(staff.get(f"{path}/edit"), "addressee_en")
+    for name in names[:-1]:
+        saved = staff.post(f"{path}/edit", data=fields | {"addressee_en": name}, headers=AUTOSAVE)
+        fields["saved_recipient"] = read_form(saved, "addressee_en")["saved_recipient"]
+    assert staff.post(f"{path}/edit", data=fields | {"addressee_en": names[-1]}).status_code == 303
+    assert list_details(issued) == (expected or [names[-1], *before[1:]])
+
+
+@pytest.mark.variation
+def test_related_letter_does_not_readdress_an_unissued_one(app_and_letter):
+    app, issued = app_and_letter
+    paste_related_letter(app, issued, LETTER[LETTER.index("Re:") :])
+    before, staff = read_addressee(issued), client_of(app, issued.scenario.staff)
+    path = f"/campaigns/{issued.scenario.campaign_id}/letters/new"
+    refused = staff.post(path, data=read_form(submit(staff, path, text=LETTER), "addressee"))
+    assert "also change the recipients of “Fees”" in refused.text
+    assert staff.post(path, data=read_form(refused, "addressee") | {"addressee": ""}).status_code == 303
+    assert read_addressee(issued) == before
