@@ -211,12 +211,3 @@ def test_former_member_is_emailed_and_offered_a_link_only_if_it_has_answered(app
     if has_signed:
         assert [entry.has_left for entry in db.fetch(list_entries, view, letter.staff.at)] == [True]
         assert db.run(send_link, letter.staff, letter_id=view.letter_id, member_id=member_id).email == JANE
-
-
-@pytest.mark.variation
-def test_review_does_not_ask_for_a_signer_at_a_former_member(app, office):
-    office.send()
-    leave(office)
-    office.edit("keep the fees", "cut the fees")
-    page = Status(app, office).client.get(f"/drafts/{office.letter.id}/review")
-    assert (page.status_code, "will be left out unless" in page.text) == (200, False)

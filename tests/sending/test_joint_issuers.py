@@ -11,6 +11,7 @@ from portal.core.errors import Conflict, ValidationError
 from portal.drafting.imports.reader import import_text
 from portal.members import service as members
 from portal.sending import service as sending
+from portal.sending.review import build_review
 from portal.signoffs import consents
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.entry import parse_latin_name, wants_latin_name
@@ -135,17 +136,15 @@ def test_letter_can_be_sent_again_without_a_joint_issuer_that_declined(site, off
 
 @pytest.mark.integration
 @pytest.mark.parametrize("is_issuer", [True, False])
-def test_review_warns_that_voided_company_would_be_left_out(site, office, visit, is_issuer):  # noqa: F811
+def test_company_whose_signature_was_voided_stays_on_the_roll(office, visit, is_issuer):
     view = office.send(issuers=[office.members["Acme, Inc."]] if is_issuer else [])
     sign(visit())
     office.edit("as they are", "as they are not")
-    path = f"/drafts/{office.letter.id}/review"
-    assert "will be left out unless" not in site.get(office.staff, path)
     (signoff_id,) = office.column("SELECT id FROM signoff")
     db.run(void_approval, office.staff, round_id=view.id, signoff_id=signoff_id, reason="No authority.")
-    page = site.get(office.staff, path)
-    assert "will be left out unless you add a signer: Acme, Inc." in page
-    assert ("Acme, Inc. will no longer be a joint issuer" in page) is is_issuer
+    review = db.read(build_review, office.staff, letter_id=office.letter.id, signers=())
+    assert office.members["Acme, Inc."] in {line.member_id for line in review.lines}
+    assert (office.members["Acme, Inc."] in review.issuers) is is_issuer
 
 
 @pytest.mark.variation

@@ -86,15 +86,6 @@ def test_link_to_the_draft_leads_to_the_supplement_that_the_company_was_added_to
         assert "Supplement to" in jane.text
 
 
-def test_review_does_not_warn_about_a_company_that_staff_unticked(letter):
-    letter.office.send(FOUR)
-    letter.office.edit("keep", "freeze")
-    review = letter.save_signers({ACME: False})
-    assert "will be left out unless" not in review
-    letter.send(review, "circulate")
-    assert "will be left out unless" not in letter.save_signers({})
-
-
 def test_dropped_company_is_told_on_its_own_pages_after_the_code(letter):
     view = letter.office.send(FOUR)
     jane = Visitor(letter.app).press("Approve and sign", title="Counsel", naming="public")

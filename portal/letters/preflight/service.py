@@ -36,7 +36,6 @@ from portal.letters.preflight.findings import OVERDUE, Finding
 from portal.letters.preflight.mandates import check_mandates
 from portal.letters.preflight.planned import build_planned_record
 from portal.letters.preflight.review_note import note_mentions
-from portal.letters.preflight.roll import check_dropped_members
 from portal.letters.preflight.supporters import check_duplicates, check_entries, check_resending
 from portal.letters.record import schema as records
 from portal.letters.record.supporters import list_supporters
@@ -191,7 +190,6 @@ def check_planned_letter(
         *findings,
         *check_duplicates(session, full),
         *check_countries(session, full),
-        *(() if original else check_dropped_members(session, planned)),
         *(() if original else check_resending(session, planned.letter.id)),
     )
 
