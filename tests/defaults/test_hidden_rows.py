@@ -16,6 +16,7 @@ from portal.members.registry.applying import store_review
 from portal.members.registry.review import Decisions, review_import
 from portal.works import service as works
 from portal.works.formats.spreadsheet import WorksImportOptions
+from portal.works.lists.uploads import compare_upload
 from portal.works.submissions.reuse import compare_provided_file, submit_for_member
 from tests.signoffs.scenario import build_scenario
 from tests.support.marked_sheets import build_marked_sheet
@@ -25,9 +26,12 @@ from tests.support.tiers import SOAK
 MARKS = st.sampled_from(["", "hidden", "struck"])
 TITLES = st.sampled_from(["Moon Harbour", "Silver Kite", "Unannounced Sequel", "Tide"])
 LISTINGS = {"": None, "Public": "public", "Withheld": "withheld", "Recipient only": "addressee"}
+WIDEST_FIRST = [None, "public", "addressee", "withheld"]
 WORKS_SHEETS = st.tuples(
     st.lists(
-        st.tuples(MARKS, TITLES, st.sampled_from(list(LISTINGS))), min_size=1, unique_by=lambda row: row[1]
+        st.tuples(MARKS, TITLES, st.sampled_from(list(LISTINGS))),
+        min_size=1,
+        unique_by=lambda row: (bool(row[0]), row[1]),
     ),
     st.booleans(),
 )
@@ -72,16 +76,29 @@ def upload_works(session, act, scope, data, **answers):
         ([("", "Tide", "")], False),
     ]
 )
+@example(
+    sheets=[
+        ([("", "Tide", "Public"), ("", "Silver Kite", "Recipient only")], True),
+        (
+            [("hidden", "Tide", "Withheld"), ("struck", "Silver Kite", "Withheld"), ("", "Silver Kite", "")],
+            True,
+        ),
+        ([("hidden", "Tide", "Recipient only"), ("", "Tide", ""), ("", "Silver Kite", "Public")], True),
+    ]
+)
 def test_no_hidden_work_is_added_and_no_work_or_restriction_is_lost(database, signer, scope, sheets):
     listed, restrictions = {}, {}
     with database.sessions() as session:  # Never committed, so each example starts afresh.
         for rows, has_listing in sheets:
             expected = []
+            visible = {title for mark, title, _ in rows if not mark}
+            hidden = {title: LISTINGS[listing] for mark, title, listing in rows if mark and has_listing}
             for mark, title, listing in rows:
+                narrowest = max(restrictions.get(title), hidden.get(title), key=WIDEST_FIRST.index)
                 if not mark:
-                    expected.append((title, (has_listing and LISTINGS[listing]) or restrictions.get(title)))
-                elif title in listed:
-                    expected.append((title, listed[title]))
+                    expected.append((title, (has_listing and LISTINGS[listing]) or narrowest))
+                elif title in listed and title not in visible:
+                    expected.append((title, narrowest))
             data = build_marked_sheet(["Title", "Listing"][: 1 + has_listing], rows)
             stored = upload_works(session, signer, scope, data)
             listed = {title: None if listing == "public" else listing for title, listing in stored}
@@ -180,6 +197,76 @@ def test_hidden_row_keeps_its_work_despite_an_error_or_a_new_title(signer, scope
     rows = [("hidden", "Tide", "", "900%"), ("struck", "Silver", "K1", ""), ("", "Moon", "", "")]
     stored = db.run(upload_works, signer, scope, build_marked_sheet(["Title", "Code", "Share"], rows))
     assert [title for title, _ in stored] == ["Tide", "Kite", "Moon"]
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("headings", "rows"),
+    [
+        (["Confidential"], [("hidden", "Ebb", "yes")]),
+        (["Listing", "Confidential"], [("hidden", "Ebb", "Public", "yes")]),
+        (["Listing", "Share"], [("struck", "Ebb", "Withheld", "900%")]),
+        (["Confidential", "Share"], [("struck", "Ebb", "yes", "900%")]),
+        (["Listing", "Code"], [("hidden", "Flow", "Withheld", "E1")]),
+        (["Listing"], [("hidden", "Ebb", "Withheld"), ("hidden", "Ebb", "Public")]),
+    ],
+)
+def test_hidden_row_narrows_the_listing_of_its_work(signer, scope, headings, rows):
+    db.run(upload_works, signer, scope, b"Title,Code,Listing\nEbb,E1,Public\n")
+    data = build_marked_sheet(["Title", *headings], [*rows, ("", "Moon")])
+    stored = dict(db.run(upload_works, signer, scope, data))
+    assert stored["Ebb"] == "withheld"
+    assert stored["Moon"] != "withheld"
+
+
+@pytest.mark.variation
+def test_hidden_row_does_not_widen_the_default_of_the_list(signer, scope):
+    db.run(upload_works, signer, scope, b"Title\nEbb\nMoon\n")
+    db.run(works.submit_list, signer, **scope, consent="withheld")
+    rows = [("hidden", "Ebb", "Recipient only"), ("hidden", "Moon", "Recipient only"), ("", "Moon", "")]
+    result = works.read_works_file(build_marked_sheet(["Title", "Listing"], rows))
+    compared = db.read(compare_upload, signer, **scope, result=result)
+    assert [work.consent for work in compared.pairs.works] == ["withheld", "withheld"]
+
+
+def test_retyped_title_keeps_its_restriction(signer, scope):
+    db.run(upload_works, signer, scope, b"Title,ISBN,Listing\nMudflat,9780306406157,Withheld\n")
+    data = b"Title,ISBN,Listing\nMudflats,9780306406157,\n"
+    assert db.run(upload_works, signer, scope, data) == [("Mudflats", "withheld")]
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("was_dropped", [False, True])
+def test_only_a_variant_of_a_missing_restricted_title_inherits(signer, scope, was_dropped):
+    old = ["Private Tide", "Secret Orchard", "Mudflat", "秘密の果樹園", "Harbour 1", "Silver Kite"]
+    variants = [
+        "The Private Tide",
+        "Private Tide: A Novel",
+        "Secret Orchard (2nd ed.)",
+        "Mudflats",
+        "秘密の果樹園 新装版",
+    ]
+    others = ["Moon", "Harbour 2", "Private Lives", "Silver Kites"]
+    db.run(
+        upload_works,
+        signer,
+        scope,
+        "\n".join(["Title,Listing", *(f"{one},Withheld" for one in old)]).encode(),
+    )
+    if was_dropped:
+        db.run(upload_works, signer, scope, b"Title\nSun\n")
+    data = "\n".join(["Title", *others, *variants, "Silver Kite"]).encode()
+    stored = db.run(upload_works, signer, scope, data)
+    assert [title for title, listing in stored if listing == "withheld"] == [*variants, "Silver Kite"]
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(("heading", "key"), [("ISBN", "9780306406157"), ("URL", "https://books.example/1")])
+@pytest.mark.parametrize(("listing", "expected"), [("", "withheld"), ("Public", "public")])
+def test_renamed_work_is_restricted_unless_made_public(signer, scope, heading, key, listing, expected):
+    for row in (f"Mudflat,{key},Withheld", f"Estuary,{key},{listing}"):
+        stored = db.run(upload_works, signer, scope, f"Title,{heading},Listing\n{row}\n".encode())
+    assert stored == [("Estuary", expected)]
 
 
 @pytest.mark.variation

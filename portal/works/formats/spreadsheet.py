@@ -278,16 +278,23 @@ def read_works_file(
         validator.ignored_cells,
         wanted,
         frozenset(resolved.cells),
-        _read_marked_rows(table.marked, choices) if table.marked and mapping.has_title else (),
+        _read_marked_rows(source.grid, table.marked, choices) if table.marked and mapping.has_title else (),
     )
 
 
-def _read_marked_rows(table: MappedTable, choices: ImportChoices) -> WorkColumns:
-    """Return the rows as works. An invalid row gives only its title and code, which can still match."""
-    validator = RowValidator(table, resolve_columns(table, choices), ())
+def _read_marked_rows(grid: Grid, table: MappedTable, choices: ImportChoices) -> WorkColumns:
+    """Return the rows as works. An invalid row gives only its title, code and listing."""
+    resolved = resolve_columns(table, choices)
+    restrict_listings(resolved, find_restrictions(grid, table))
+    validator = RowValidator(table, resolved, ())
     validator.validate(slice(0, len(table.lines)))
     invalid = (
-        WorkRow(title, code=row.cells.get(WorkField.code, ""), line=row.line)
+        WorkRow(
+            title,
+            code=row.cells.get(WorkField.code, ""),
+            consent=_read_cell(row.cells.get(WorkField.consent, ""), is_negated=False, is_clear=True),
+            line=row.line,
+        )
         for row in validator.unread
         for column in TITLE_FIELDS
         if (title := row.cells.get(column))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
 
@@ -14,9 +14,10 @@ from portal.core.i18n.messages import msg_plural
 from portal.lib.spreadsheets.notices import Notice
 from portal.members.member_merge import list_company_ids
 from portal.works.fields.validation import WorkColumns
-from portal.works.fields.work import WorkListing
+from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.formats.spreadsheet import ReadResult
 from portal.works.lists.dropped_restrictions import RESTRICTIONS
+from portal.works.lists.restriction_keys import get_narrowest, match_copies, match_variants, narrow_listing
 from portal.works.matching.diff import match_list_versions
 from portal.works.matching.titles import title_keys
 from portal.works.models import DraftWork, DroppedRestriction, WorksList
@@ -35,19 +36,34 @@ def inherit_listings(
     for list_id in _list_sources(session, campaign_id, member_id):
         if not pending:
             break
-        listed = _match_restrictions(load_draft_works(session, list_id)[1], rows)
-        for index, restriction in chain(listed, _match_dropped(session, list_id, rows)):
+        earlier, dropped = load_draft_works(session, list_id)[1], _load_dropped(session, list_id)
+        matches = match_list_versions(earlier, rows)
+        # A similar work is only a guess, so its row stays pending and can still get a narrower restriction.
+        for index, restriction in _match_retyped(earlier, dropped, rows, matches, pending):
+            consents[index] = get_narrowest(consents[index], restriction)
+        for index, restriction in chain(
+            _match_restrictions(earlier, rows, matches), _match_dropped(dropped, rows)
+        ):
             if index in pending:
                 pending.remove(index)
-                consents[index] = restriction
+                consents[index] = get_narrowest(consents[index], restriction)
     return consents
 
 
 def carry_restrictions(session: Session, campaign_id: str, member_id: str, result: ReadResult) -> ReadResult:
-    """Give each row without a listing the restriction that its work last had, and add a notice."""
+    """Give each row without a listing the restriction that its work last had, and add a notice.
+
+    The narrower listing of a hidden or crossed-out copy of the row applies too.
+    """
     rows = result.rows
     consents = inherit_listings(session, campaign_id, member_id, rows)
     count = sum(new != old for new, old in zip(consents, rows.fields["consent"], strict=True))
+    query = sa.select(WorksList.consent).filter_by(campaign_id=campaign_id, member_id=member_id)
+    default = session.scalar(query) if result.marked else None
+    for index, restriction in enumerate(match_copies(WorkColumns.from_rows(result.marked), rows)):
+        if restriction and rows.fields["consent"][index] is None:
+            consents[index] = narrow_listing(consents[index], default, restriction)
+    result = replace(result, rows=WorkColumns({**rows.fields, "consent": consents}))
     if not count:
         return result
     message = msg_plural(
@@ -58,7 +74,7 @@ def carry_restrictions(session: Session, campaign_id: str, member_id: str, resul
         count,
     )
     report = replace(result.report, notices=(*result.report.notices, Notice("earlier-restrictions", message)))
-    return replace(result, rows=WorkColumns({**rows.fields, "consent": consents}), report=report)
+    return replace(result, report=report)
 
 
 @db.prepared_query
@@ -80,17 +96,51 @@ def _list_sources(session: Session, campaign_id: str, member_id: str) -> list[st
     return [source.id for source in sources]
 
 
-def _match_dropped(session: Session, list_id: str, rows: WorkColumns) -> Iterator[tuple[int, WorkListing]]:
-    """Yield the index of each row whose title was restricted when it left the list, with that restriction."""
+def _load_dropped(session: Session, list_id: str) -> dict[str, WorkRow]:
+    """Return, by title key, the titles that were restricted when they left the list."""
     query = sa.select(DroppedRestriction.title, DroppedRestriction.consent).filter_by(list_id=list_id)
-    dropped = session.execute(query.order_by(DroppedRestriction.consent)).all()
-    by_title = dict(zip(title_keys([row.title for row in dropped]), dropped, strict=True))
+    stored = session.execute(query.order_by(DroppedRestriction.consent))
+    dropped = [WorkRow(row.title, consent=WorkListing(row.consent)) for row in stored]
+    return dict(zip(title_keys([work.title for work in dropped]), dropped, strict=True))
+
+
+def _match_dropped(
+    dropped: dict[str, WorkRow], rows: WorkColumns
+) -> Iterator[tuple[int, WorkListing | None]]:
+    """Yield the index of each row whose title was restricted when it left the list, with that restriction."""
     for index, title in enumerate(title_keys(rows.fields["title"]) if dropped else ()):
-        if title in by_title:
-            yield index, WorkListing(by_title[title].consent)
+        if title in dropped:
+            yield index, dropped[title].consent
 
 
-def _match_restrictions(earlier: WorkColumns, rows: WorkColumns) -> Iterator[tuple[int, WorkListing | None]]:
+def _match_retyped(
+    earlier: WorkColumns,
+    dropped: dict[str, WorkRow],
+    rows: WorkColumns,
+    matches: Sequence[int | None],
+    pending: set[int],
+) -> Iterator[tuple[int, WorkListing | None]]:
+    """Pair each *pending* row that is new with the restriction of a similar work that is gone, if any."""
+    old_titles, titles = title_keys(earlier.fields["title"]), title_keys(rows.fields["title"])
+    same = {
+        index: match
+        for index, match in enumerate(matches)
+        if match is not None and old_titles[match] == titles[index]
+    }
+    kept, new = set(same.values()), pending - same.keys()
+    gone = WorkColumns.concatenate(
+        [
+            earlier.select([index not in kept for index in range(len(earlier))]),
+            WorkColumns.from_rows(dropped[title] for title in dropped.keys() - titles),
+        ]
+    )
+    restrictions = match_variants(gone, rows.select([index in new for index in range(len(rows))]))
+    return zip(sorted(new), restrictions, strict=True)
+
+
+def _match_restrictions(
+    earlier: WorkColumns, rows: WorkColumns, matches: Sequence[int | None]
+) -> Iterator[tuple[int, WorkListing | None]]:
     """Yield the index of each row that *earlier* has, with its restriction there, if any."""
     old_titles, titles = title_keys(earlier.fields["title"]), title_keys(rows.fields["title"])
     consents = earlier.fields["consent"]
@@ -100,7 +150,7 @@ def _match_restrictions(earlier: WorkColumns, rows: WorkColumns) -> Iterator[tup
         for title, consent in zip(old_titles, consents, strict=True)
         if consent == restriction
     }
-    for index, match in enumerate(match_list_versions(earlier, rows)):
+    for index, match in enumerate(matches):
         title = titles[index]
         own = consents[match] if match is not None and consents[match] in RESTRICTIONS else None
         if match is not None and old_titles[match] == title:

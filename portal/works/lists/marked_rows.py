@@ -9,7 +9,9 @@ from typing import Final
 from portal.core.i18n.messages import msg, msg_plural
 from portal.lib.tables.choices import Question
 from portal.works.fields.validation import WorkColumns
+from portal.works.fields.work import WorkListing
 from portal.works.formats.spreadsheet import ReadResult
+from portal.works.lists.restriction_keys import get_narrowest, match_copies, narrow_listing
 from portal.works.matching.diff import match_imported_works
 from portal.works.matching.titles import title_keys
 
@@ -20,8 +22,11 @@ _OPTIONS: Final = (
 )
 
 
-def keep_marked_works(existing: WorkColumns, result: ReadResult) -> ReadResult:
-    """Put the *existing* works in place of the skipped rows that match them, and offer to remove them."""
+def keep_marked_works(existing: WorkColumns, result: ReadResult, default: WorkListing | None) -> ReadResult:
+    """Put the *existing* works in place of the skipped rows that match them, and offer to remove them.
+
+    A skipped row can narrow its work's listing, but never widen it. *default* is the list's listing.
+    """
     if not result.marked:
         return result
     lines = _match_marked_rows(existing, result)
@@ -34,7 +39,17 @@ def keep_marked_works(existing: WorkColumns, result: ReadResult) -> ReadResult:
     )
     answer = "remove" if result.options.answers.get(_QUESTION) == "remove" else "keep"
     questions = (*result.report.questions, Question(_QUESTION, prompt, _OPTIONS, answer))
-    kept = [replace(existing[index], line=line) for index, line in lines.items() if answer == "keep"]
+    marked = WorkColumns.from_rows(result.marked)
+    by_line = dict(zip(marked.fields["line"], marked.fields["consent"], strict=True))
+    matched = WorkColumns.from_rows(replace(existing[index], line=line) for index, line in lines.items())
+    kept = [
+        replace(
+            work,
+            consent=narrow_listing(work.consent, default, get_narrowest(by_line[work.line], restriction)),
+        )
+        for work, restriction in zip(matched, match_copies(marked, matched), strict=True)
+        if answer == "keep"
+    ]
     rows = WorkColumns.from_rows(sorted((*result.rows, *kept), key=attrgetter("line")))
     return replace(result, rows=rows, report=replace(result.report, questions=questions))
 

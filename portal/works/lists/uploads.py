@@ -109,7 +109,8 @@ def compare_upload(
     numbers, existing = (
         load_draft_works(session, row.id) if row is not None else ((), WorkColumns.from_rows(()))
     )
-    result = keep_marked_works(existing, carry_restrictions(session, campaign_id, member_id, result))
+    result = carry_restrictions(session, campaign_id, member_id, result)
+    result = keep_marked_works(existing, result, row.consent if row is not None else None)
     rows = result.rows
     told(0, len(rows))
     repeated = keys.find_repeated_rows(rows)

@@ -119,7 +119,7 @@ def compare_provided_file(
     row = lists.read_list(session, campaign_id, member_id)
     if row is None or has_own_list(session, campaign_id, member_id):
         return result
-    return keep_marked_works(load_draft_works(session, row.id)[1], result)
+    return keep_marked_works(load_draft_works(session, row.id)[1], result, row.consent)
 
 
 def submit_for_member(
