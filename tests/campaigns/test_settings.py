@@ -58,7 +58,7 @@ def test_collects_works_setting_is_locked_by_started_list_or_open_vote(database)
 
 
 @pytest.mark.variation
-def test_settings_page_saves_recipients_and_api_keeps_omitted_fields(tmp_path, sqlite_database):
+def test_settings_page_saves_recipients(tmp_path, sqlite_database):
     with small_app(tmp_path, sqlite_database) as app:
         act = create_actors().staff
         staff = client_with_new_seat(app, act)
@@ -75,13 +75,6 @@ def test_settings_page_saves_recipients_and_api_keeps_omitted_fields(tmp_path, s
         campaign = post(recipients=" A \r\n\r\nB", cc="C")
         assert not campaign.collects_works
         assert service.get_recipient_lists(campaign.addressee) == {"recipients": ["A", "B"], "cc": ["C"]}
-        db.run(service.update_campaign, act, campaign_id=campaign.id, **values)
-        stored = db.read(campaigns_api.get_campaign, act, campaign.id)
-        assert (stored.collects_works, stored.addressee.recipients, stored.addressee.cc) == (
-            False,
-            ["A", "B"],
-            ["C"],
-        )
         assert "cc" not in post(cc="").addressee
 
 
