@@ -48,14 +48,14 @@ _CAMPAIGN_ENDPOINTS: Final[Mapping[str, str]] = {
         "claim mark answer_claim published_list answer_matches"
     ),
     "drafting": (
-        "letters letter revision read changes changes_paper word_file discussion passage comment propose "
+        "letters letter revision changes changes_paper word_file discussion passage comment propose "
         "answer resolve reopen withdraw_comment withdraw_proposal word take_word"
     ),
     "members": "logo logo_image",
     "evidence": "index file offer",
     "letters": "make_bundle stage_preview",
     "campaigns": "show",
-    "desk": "campaign letter",
+    "desk": "letter",
     "errands": "show file seen stop",
 }
 """Endpoints for data that a campaign's letters share. The campaign's current assurance level applies."""

@@ -16,6 +16,7 @@ from werkzeug.test import TestResponse
 from portal import db
 from portal.api.v1 import OPERATIONS
 from portal.core.permissions import POLICY, Permission
+from portal.lib.storage.store import FileStore
 from portal.web.access import get_endpoint_access
 from tests.application.access.bodies import body_for
 from tests.application.access.campaign import CHOICE_PARAMETERS
@@ -259,10 +260,13 @@ def build_matrix_row(
 
 
 class roll_back_transactions:  # noqa: N801
-    """A context manager in which every transaction runs to the end and is then rolled back."""
+    """A context manager in which every transaction runs to the end and is then rolled back.
+
+    Stored files are not removed either, because the rows that name them return.
+    """
 
     def __enter__(self) -> Self:
-        self._commit = db.transactions._commit
+        self._commit, self._remove = db.transactions._commit, FileStore.remove
 
         def roll_back(session: Session) -> None:
             session.flush()
@@ -270,11 +274,11 @@ class roll_back_transactions:  # noqa: N801
                 hook(session)
             session.rollback()
 
-        db.transactions._commit = roll_back
+        db.transactions._commit, FileStore.remove = roll_back, lambda *_: None
         return self
 
     def __exit__(self, *_: object) -> None:
-        db.transactions._commit = self._commit
+        db.transactions._commit, FileStore.remove = self._commit, self._remove
 
 
 # --- CSV file ---
