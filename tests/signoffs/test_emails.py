@@ -19,7 +19,7 @@ from tests.support.scenarios.corrections import amend, submit_objection
 
 MAIL = SimpleNamespace(base_url="https://portal.association.example", timezone="Asia/Tokyo")
 TEMPLATES = {
-    "opened", "request", "receipt", "reserved", "answered", "countersign", "complete", "quorum_lost",
+    "opened", "request", "receipt", "reserved", "answered", "countersign", "quorum_lost",
     "cancelled", "lapsed", "lapsed_staff", "refused", "sent_back", "correction", "corrected", "objected",
     "withdrawn_early",
 }  # fmt: skip
