@@ -17,6 +17,7 @@ from portal.signoffs import service
 from portal.signoffs.corrections import edits
 from portal.signoffs.forms.answers import (
     CancelRoundForm,
+    ReminderForm,
     ReservationAnswerForm,
 )
 from portal.signoffs.requests import overview
@@ -33,8 +34,6 @@ from portal.web.context import current_actor
 from portal.web.form_errors import to_form_errors
 from portal.web.mail_notices import describe_sending
 from portal.web.responses import flash_and_redirect
-
-"""The board's filter and sort parameters, preserved when redirecting back to it."""
 
 
 def shows_errors_on_status(view: Callable[..., ResponseReturnValue]) -> Callable[..., ResponseReturnValue]:
@@ -129,7 +128,7 @@ def remind(round_id: str) -> ResponseReturnValue:
     if not selected and not request.form.get("all"):
         message: LazyMessage = msg("Select at least one member to remind.")
     else:
-        text = request.form.get("message")
+        text = ReminderForm().message.data
         result = reminders.send_manual_reminders(
             act, round_id=round_id, member_ids=selected or None, message=text
         )

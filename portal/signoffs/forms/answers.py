@@ -339,6 +339,12 @@ class ReservationAnswerForm(Form):
     answer = TextAreaField(_l("Reply"), validators=[InputRequired(), Length(max=2_000)])
 
 
+class ReminderForm(Form):
+    """Staff's message in a reminder."""
+
+    message = TextAreaField(_l("Message (optional)"))
+
+
 class CancelRoundForm(Form):
     """The reason for cancelling a round."""
 

@@ -93,7 +93,6 @@ def test_code_session_is_anonymous_outside_endpoint_allowlist(app, vote):
     assert areas == {
         "campaigns",
         "correspondence",
-        "desk",
         "drafting",
         "errands",
         "evidence",

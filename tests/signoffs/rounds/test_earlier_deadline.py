@@ -103,11 +103,15 @@ def test_reminder_asks_about_a_withheld_name_and_keeps_an_unsent_message(site):
     scenario.sign(1, consents={**CONSENTS, "naming": "unnamed"})
 
     def post(message, code):
-        return site.post(scenario.staff, f"{status}/reminders", code, page=status, message=message).text
+        return site.post(
+            scenario.staff, f"{status}/reminders", code, page=status, message=message, all="yes"
+        ).text
 
     assert "Check before sharing" in post("Company 1, Inc. has signed.", 422)
     post(MESSAGE, 303)
     assert f"{MESSAGE}</textarea>" in post(MESSAGE, 409)
+    scenario.carry(0, 2)
+    assert "Please sign today" in post("Please sign today", 409)
 
 
 @pytest.mark.variation
