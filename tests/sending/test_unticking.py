@@ -14,6 +14,7 @@ from portal.letters import supplements
 from portal.letters.models import Issue
 from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.members.people.appointments import dismiss_signer
+from portal.members.registry.membership import set_has_left
 from portal.rehearsal import scenario
 from portal.sending import service as sending
 from portal.signoffs import service as signoffs
@@ -107,6 +108,13 @@ def test_company_dropped_from_a_draft_is_told_after_the_code(letter):
     letter.send(letter.save_signers({ACME: False}))
     assert NO_LONGER_ASKED in jane.open(jane.link).text
     assert NO_LONGER_ASKED not in open_acme_link(letter)
+
+
+def test_review_names_a_company_that_left_after_it_was_asked(letter):
+    letter.office.send(FOUR)
+    db.run(set_has_left, letter.staff, member_ids=[letter.acme], has_left=True)
+    letter.office.edit("keep", "freeze")
+    assert f"{ACME} (last answer: No answer)" in read_text(letter.save_signers({}))
 
 
 def test_dropped_company_keeps_only_its_last_draft(letter):

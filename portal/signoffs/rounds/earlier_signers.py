@@ -12,7 +12,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.drafting.service import load_letter
+from portal.members.member_merge import map_merged_ids
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AnswerValidity, list_amendments_since, map_repeats
 from portal.signoffs.corrections.models import Objection
@@ -33,7 +33,7 @@ _ANSWER_LABELS: Final = {
 
 @dataclass(frozen=True)
 class DroppedCompany:
-    """A company that staff unticked after it was asked to sign, and the label of its last answer."""
+    """A company that was unticked or left after it was asked to sign, and the label of its last answer."""
 
     names: Mapping[str, str]
     answer: LazyMessage
@@ -43,11 +43,11 @@ def list_dropped_companies(
     session: Session, letter_id: str, roll: Iterable[RollLine]
 ) -> list[DroppedCompany]:
     """Return those that were on a roll of the letter and are not on this *roll*. The caller checks access."""
-    letter = load_letter(session, letter_id)
-    member_ids = {*letter.unticked, *letter.dropped} - {line.member_id for line in roll}
-    if not (rounds := list_letter_rounds(session, letter_id) if member_ids else ()):
-        return []
+    rounds = list_letter_rounds(session, letter_id)
     names = {line.member_id: line.names for view in reversed(rounds) for line in get_roll(session, view.id)}
+    if not (member_ids := names.keys() - {line.member_id for line in roll}):
+        return []
+    member_ids -= map_merged_ids(session).keys()  # A merged record continues under another ID.
     decisions = {
         row.member_id: row.decision for row in _query_decisions(session, letter_id, rounds[0].number)
     }
