@@ -120,6 +120,40 @@ def restrict_listings(resolved: ResolvedColumns, found: Iterable[tuple[int, Work
     resolved.ignored = [cell for cell in resolved.ignored if cell[1] is not column or not cells[cell[0]]]
 
 
+def withhold_confidential_rows(
+    resolved: ResolvedColumns, marks: Mapping[int, tuple[str, str]], choices: ImportChoices
+) -> None:
+    """Withhold the marked rows that have no listing of their own, unless the user answers no.
+
+    *marks* holds (heading, cell text) by row index.
+    """
+    column, listings = WorkField.consent, resolved.cells.get(WorkField.consent)
+    found = [
+        (index, WorkListing.withheld, heading, text)
+        for index, (heading, text) in sorted(marks.items())
+        if listings is None or not listings[index].strip()
+    ]
+    if not found:
+        return
+    prompt = msg_plural(
+        "Withhold %(n)s work that the file marks as confidential (“%(text)s”)?",
+        "Withhold %(n)s works that the file marks as confidential (such as “%(text)s”)?",
+        len(found),
+        text=found[0][3][:80],
+    )
+    key = "confidential-rows"
+    answer = "no" if choices.answers.get(key) == "no" else "yes"
+    resolved.questions.append(Question(key, prompt, (("yes", msg("Yes")), ("no", msg("No"))), answer))
+    if answer == "no":
+        return
+    if listings is None:
+        # The file says nothing about the other rows, so works that are already listed keep their listings.
+        count = len(next(iter(resolved.cells.values())))
+        resolved.cells[column] = [""] * count
+        resolved.ignored += [(index, column) for index in range(count)]
+    restrict_listings(resolved, found)
+
+
 class _ColumnResolver:
     def __init__(self, table: MappedTable, choices: ImportChoices) -> None:
         self.table, self.choices = table, choices

@@ -44,7 +44,13 @@ from portal.works.fields.columns import (
 from portal.works.fields.schema import MAX_ROWS, WORKS_SCHEMA
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkListing, WorkRow
-from portal.works.formats.column_rules import ResolvedColumns, resolve_columns, restrict_listings
+from portal.works.formats.column_rules import (
+    ResolvedColumns,
+    resolve_columns,
+    restrict_listings,
+    withhold_confidential_rows,
+)
+from portal.works.formats.confidential_remarks import may_be_confidential, says_confidential
 from portal.works.formats.default_kind import apply_default_kind
 from portal.works.formats.progress import RowProgressCallback, ignore_progress, iter_with_progress
 from portal.works.formats.row_validation import (
@@ -253,6 +259,7 @@ def read_works_file(
         resolved = resolve_columns(table, choices)
         apply_default_kind(resolved, table, choices)
         restrict_listings(resolved, find_restrictions(source.grid, table))
+        withhold_confidential_rows(resolved, _find_confidential_rows(source.grid, table), choices)
     validator = RowValidator(table, resolved, _find_long_lines(source.grid, mapping.row))
     for start in range(0, total, VALIDATION_BATCH_SIZE) if mapping.has_title else ():
         if start:
@@ -286,6 +293,7 @@ def _read_marked_rows(grid: Grid, table: MappedTable, choices: ImportChoices) ->
     """Return the rows as works. An invalid row gives only its title, code and listing."""
     resolved = resolve_columns(table, choices)
     restrict_listings(resolved, find_restrictions(grid, table))
+    withhold_confidential_rows(resolved, _find_confidential_rows(grid, table), choices)
     validator = RowValidator(table, resolved, ())
     validator.validate(slice(0, len(table.lines)))
     invalid = (
@@ -311,7 +319,7 @@ def _find_long_lines(grid: Grid, header_row: int) -> frozenset[int]:
 
 
 def _check_ignored_columns(grid: Grid, report: ImportReport) -> Iterator[Notice]:
-    """Point out a skipped column that has identifiers, names owners or marks a work as confidential."""
+    """Point out a skipped column that has identifiers, names owners or answers a question about listing."""
     for position, key in enumerate(report.fields):
         cells = () if key else grid.columns[position][report.header_row + 1 :]
         if _IDENTIFIER_HEADING.search(report.headings[position]) and any(cells):
@@ -329,12 +337,8 @@ def _check_ignored_columns(grid: Grid, report: ImportReport) -> Iterator[Notice]
                 column=report.headings[position][:60],
             )
             yield Notice("ownership", message)
-        mark = next(filter(_CONFIDENTIAL_MARKS.__contains__, cells), None)
-        if mark is None and (phrase := _CONFIDENTIAL_PHRASE.search("\n".join(cells))):
-            mark = phrase[0]
-        if mark is None and _LISTING_HEADING.search(report.headings[position]):
-            mark = find_listing_mark(cells)
-        if mark and not _NAME_HEADING.fullmatch(report.headings[position]):
+        mark = find_listing_mark(cells) if _LISTING_HEADING.search(report.headings[position]) else ""
+        if mark and not _is_confidential(mark):
             message = msg(
                 "The skipped column “%(column)s” contains “%(text)s”. Check whether works with this "
                 "value may be listed in the letter.",
@@ -355,10 +359,10 @@ _LISTING_HEADING: Final = re.compile(
     r"掲載|公開|公表|秘|\blist|\bpublic\b|\bpublish\b|disclos|confiden|vertraulich|secret|embargo|\bnda\b",
     re.IGNORECASE,
 )
-_NAME_HEADING: Final = re.compile(r"(?i)(?:album|series)(?:.?(?:name|title))?")
-"""Columns in which "Confidential" is a name."""
-_CONFIDENTIAL_PHRASE: Final = re.compile("掲載不可|公開不可|非公開|社外秘|[Dd]o not (?:list|publish)")
-"""Marks that also count within a remark."""
+_NAME_HEADING: Final = re.compile(
+    r"(?i)(?:album|series)(?:.?(?:name|title))?|synopsis|plot|logline|blurb|あらすじ|粗筋|内容紹介"
+)
+"""Columns in which "Confidential" is a name or part of a story."""
 _CONFIDENTIAL_MARKS: Final = frozenset(
     spelling
     for word in (
@@ -367,6 +371,32 @@ _CONFIDENTIAL_MARKS: Final = frozenset(
     )
     for spelling in (word, word.capitalize(), word.title(), word.upper())
 )
+_TITLE_NOTE: Final = re.compile(r"\S\s?[(（\[［【〔※]([^(（\[［【〔※]{2,40})$")
+"""A note at the end of a title, in brackets or after ※."""
+
+
+def _is_confidential(text: str) -> bool:
+    return text in _CONFIDENTIAL_MARKS or says_confidential(text)
+
+
+def _find_confidential_rows(grid: Grid, table: MappedTable) -> dict[int, tuple[str, str]]:
+    """Return (heading, text) by row index for the unused cells and titles that mark a row as confidential."""
+    found: dict[int, tuple[str, str]] = {}
+    for position, (heading, key) in enumerate(zip(table.layout.headings, table.layout.fields, strict=True)):
+        column = grid.columns[position]
+        is_searched = key in TITLE_FIELDS if key else not _NAME_HEADING.fullmatch(heading)
+        if not is_searched or not may_be_confidential("\n".join(column)):
+            continue
+        texts = set(filter(may_be_confidential, set(column)))
+        if key:
+            marks = {text for text in texts if any(map(_is_confidential, _TITLE_NOTE.findall(text.strip())))}
+        else:
+            marks = set(filter(_is_confidential, texts))
+        by_line = {line: text for line, text in zip(grid.lines, column, strict=True) if text in marks}
+        for index, line in enumerate(table.lines):
+            if line in by_line:
+                found.setdefault(index, (heading or str(position + 1), by_line[line]))
+    return found
 
 
 # --- Works that a second listing column restricts, such as "Confidential" beside "Listing" ---

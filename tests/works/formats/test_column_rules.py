@@ -95,12 +95,6 @@ def test_vague_heading_can_withhold_but_not_publish():
     assert values(read_column("状態", "公開", "非公開", answer="yes"), "consent") == ["public", "withheld"]
 
 
-def test_confidential_mark_in_ignored_column_produces_notice():
-    assert "ignored-listing-column" in [
-        notice.code for notice in read_column("備考", "社外秘").report.notices
-    ]
-
-
 def test_invalid_row_retains_column_decisions_and_reports_every_bad_cell():
     result = read("Title,Listing,Share %,Territories,Year\nFog,perhaps,1,Atlantis,someday\n")
     cells = result.unread[0].cells
@@ -233,9 +227,8 @@ def test_either_listing_column_withholds_a_work(heading, yes, no):
     assert [warning.line for warning in result.report.warnings] == [2]
 
 
-@pytest.mark.parametrize(("heading", "text"), [("Remarks", "Do not list before May"), ("Under NDA", "yes")])
-def test_ignored_column_about_listing_produces_notice(heading, text):
-    (notice,) = read_column(heading, text).report.notices
+def test_ignored_column_about_listing_produces_notice():
+    (notice,) = read_column("Under NDA", "yes").report.notices
     assert notice.code == "ignored-listing-column"
 
 
