@@ -7,7 +7,7 @@ from itertools import groupby
 from typing import Any, Final
 
 from portal.core.errors import FieldError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.recipient_lines import get_recipient_lines, list_recipient_blocks
 from portal.lib.company_names import get_legal_key, strip_legal_form
 from portal.lib.name_changes import NameChange, compare_spellings
@@ -15,6 +15,11 @@ from portal.members.registry.printing import check_address, check_printable
 
 KEYS: Final = ("recipients", "cc")
 _DETAILS: Final = ("office", "person", "email")
+_GENERIC_WORDS: Final = frozenset({
+    "agency", "association", "authority", "board", "bureau", "commission", "committee", "company", "council",
+    "department", "federal", "group", "holdings", "international", "ministry", "national", "office",
+})  # fmt: skip
+_MIN_DISTINCTIVE_LENGTH: Final = 4
 MAX_ENTRIES: Final = 20
 MAX_LENGTH: Final = 200
 
@@ -78,14 +83,38 @@ def _is_respelled(old: str, new: str) -> bool:
     return any(compare_spellings(*pair) is not NameChange.other for pair in pairs)
 
 
+def _may_be_renamed(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
+    """Return whether an edited name contains its former one, or the reverse, or keeps a distinctive word."""
+    for code in one["names"].keys() & other["names"].keys():
+        first, second = (strip_legal_form(each["names"][code]).split() for each in (one, other))
+        shorter, longer = sorted(map("".join, (first, second)), key=len)
+        common = set(first).intersection(second) - _GENERIC_WORDS
+        is_similar = shorter in longer or any(len(word) >= _MIN_DISTINCTIVE_LENGTH for word in common)
+        if shorter and first != second and is_similar:
+            return True
+    return False
+
+
+def describe_removed_details(entered: Mapping[str, Any], stored: Mapping[str, Any]) -> LazyMessage | None:
+    """Quote the lines that `remove_carried_over` took from *entered*, so that staff can put them back."""
+    kept = {line.strip() for line in (*list_address_lines(stored), *(stored.get("cc") or ()))}
+    lines = (line.strip() for line in (*list_address_lines(entered), *(entered.get("cc") or ())))
+    if removed := [line for line in lines if line and line not in kept]:
+        return msg("The former recipient’s details were removed: %(lines)s", lines=" / ".join(removed))
+    return None
+
+
 def remove_carried_over(
     addressee: Mapping[str, Any], previous: Mapping[str, Any], *, with_lists: bool
 ) -> dict[str, Any]:
     """Return *addressee* without the details that are still those of *previous*, another organization.
 
-    Its further recipients and copies are removed only *with_lists*.
+    Its further recipients and copies are removed only *with_lists*. A similar name may be a fuller one for
+    the same organization, so it loses only the email address, which could disclose the letter.
     """
     addressee = normalize_addressee(addressee, {})
+    if _may_be_renamed(addressee, previous):
+        return addressee | ({"email": None} if addressee.get("email") == previous.get("email") else {})
     result = dict(addressee)
     for key in ("names", "office", "person", "address"):
         if texts := addressee.get(key):

@@ -21,6 +21,7 @@ from portal.campaigns.forms import (
     format_addressee,
 )
 from portal.campaigns.models import STAGE_TRANSITIONS, ParticipationState, Stage
+from portal.campaigns.recipients import describe_removed_details
 from portal.campaigns.service import STAGE_LABELS
 from portal.campaigns.sharing import is_hidden, is_withheld
 from portal.core.actor import Actor
@@ -31,7 +32,7 @@ from portal.members import names as member_names
 from portal.members import service as members
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.responses import flash_and_redirect
+from portal.web.responses import flash_and_redirect, flash_message
 
 bp = Blueprint("campaigns", __name__)
 
@@ -86,14 +87,20 @@ def edit(campaign_id: str) -> ResponseReturnValue:
         form.remember_stored(_read_stored_fields(campaign))
     elif form.validate_on_submit():
         with form.catch_errors(ValidationError, inline=False):
-            db.run(_save_settings, current_actor(), campaign_id=campaign_id, form=form)
+            if notice := db.run(_save_settings, current_actor(), campaign_id=campaign_id, form=form):
+                flash_message(notice)
             return flash_and_redirect(msg("Letter settings saved."), "desk.status", campaign_id=campaign_id)
     page = render_template("campaigns/edit.html", form=form, campaign=campaign, problems=form.problems)
     return page, form.status_code
 
 
-def _save_settings(session: Session, act: Actor, *, campaign_id: str, form: CampaignForm) -> None:
-    """Save the form, keeping what others changed since its page was opened. Raises `ValidationError`."""
+def _save_settings(
+    session: Session, act: Actor, *, campaign_id: str, form: CampaignForm
+) -> LazyMessage | None:
+    """Save the form, keeping what others changed since its page was opened. Raises `ValidationError`.
+
+    Return a notice if details of a former recipient were removed.
+    """
     service.lock_campaign(session, campaign_id)
     campaign = service.get_campaign(session, act, campaign_id)
     form.merge_stored(_read_stored_fields(campaign))
@@ -101,7 +108,8 @@ def _save_settings(session: Session, act: Actor, *, campaign_id: str, form: Camp
     # The form shows the address in one language. Unless it is edited, the others are kept.
     if values["addressee"]["address"] == {"en": _to_form_data(campaign)["address"].splitlines()}:
         values["addressee"]["address"] = campaign.addressee.get("address") or {}
-    service.update_campaign(session, act, campaign_id=campaign_id, **values)
+    saved = service.update_campaign(session, act, campaign_id=campaign_id, **values)
+    return describe_removed_details(values["addressee"], saved.addressee)
 
 
 def _read_stored_fields(campaign: service.CampaignView) -> dict[str, Any]:

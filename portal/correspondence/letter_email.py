@@ -196,10 +196,11 @@ def build_draft(
     )
 
 
-def propose_email(draft: EmailDraft) -> dict[str, Any]:
+def propose_email(draft: EmailDraft, *, again: bool = False) -> dict[str, Any]:
     """Return the defaults for the fields of `LetterEmail`, except ``edition``.
 
-    After a failure, start from that email, so that only the address needs correcting.
+    After a failure, start from that email, so that only the address needs correcting. With *again*, include
+    the addresses that already have the letter.
     """
     unsent = [one for one in (*list_failures(draft.earlier), *draft.unknown_outcomes) if one.subject]
     to = [one.to_text for one in unsent if not one.is_copy] if unsent else draft.addresses.to
@@ -208,8 +209,8 @@ def propose_email(draft: EmailDraft) -> dict[str, Any]:
     notes = {(one.is_copy, one.is_public_edition): one.cover_note for one in unsent}
     digests = {file.digest for one in unsent for file in one.exhibit_files}
     return {
-        "to": [address for address in to if not _was_sent(draft, address)],
-        "cc": [address for address in cc if not _was_sent(draft, address)],
+        "to": [address for address in to if again or not _was_sent(draft, address)],
+        "cc": [address for address in cc if again or not _was_sent(draft, address)],
         "subject": unsent[0].subject if unsent else draft.subject,
         "note": notes.get((False, draft.main.edition is EditionKind.public), draft.main.note),
         "copy_note": notes.get((True, True), draft.copy.note),
@@ -342,7 +343,7 @@ def send_letter(
             )
         )
     given = {name: value for name, value in vars(email).items() if value is not None}
-    values = propose_email(draft) | ({} if email.to is None else {"cc": ()}) | given
+    values = propose_email(draft, again=again) | ({} if email.to is None else {"cc": ()}) | given
     to, cc = _validate_recipients(draft, values["to"], values["cc"])
     if not again:
         _require_unsent(draft, [*to, *cc], is_reviewed=seen is not None)

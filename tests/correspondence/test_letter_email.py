@@ -368,6 +368,8 @@ def test_addresses_in_to_keep_their_different_editions(office):
     chosen = LetterEmail([docket], edition=EditionKind.addressee)
     sent = office.issued.run(letter_email.send_letter, email=chosen, house=office.house, again=True)
     assert describe(sent) == [(docket, False, False)]
+    sent = office.issued.run(letter_email.send_letter, email=LetterEmail(), house=office.house, again=True)
+    assert {one.to_text for one in sent} == {TO, docket, new}
 
 
 def test_unsealed_letter_cannot_be_sent(scenario):

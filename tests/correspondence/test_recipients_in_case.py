@@ -77,6 +77,8 @@ def test_follow_up_and_drafts_ignore_a_related_letter_to_another_organization(ap
     [
         ("settings", [MINISTRY], [MINISTRY]),
         ("editor", ["Minis", MINISTRY], [MINISTRY]),
+        ("editor", ["Cloud Platforms, Inc."], None),
+        pytest.param("settings", ["CloudLabs OpCo, LLC"], None, marks=pytest.mark.variation),
         pytest.param("settings", ["Clowd Labs"], None, marks=pytest.mark.variation),
         pytest.param("editor", ["Clo", "Clowd Labs Inc."], None, marks=pytest.mark.variation),
     ],
@@ -92,7 +94,8 @@ def test_only_another_organization_loses_unchanged_details(app_and_letter, page,
     for name in names[:-1]:
         saved = staff.post(f"{path}/edit", data=fields | {"addressee_en": name}, headers=AUTOSAVE)
         fields["saved_recipient"] = read_form(saved, "addressee_en")["saved_recipient"]
-    assert staff.post(f"{path}/edit", data=fields | {"addressee_en": names[-1]}).status_code == 303
+    page = staff.post(f"{path}/edit", data=fields | {"addressee_en": names[-1]}, follow_redirects=True)
+    assert ("details were removed: Pat Lee" in page.text) is bool(expected)
     assert list_details(issued) == (expected or [names[-1], *before[1:]])
 
 

@@ -12,6 +12,7 @@ from flask.typing import ResponseReturnValue
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.campaigns.recipients import describe_removed_details
 from portal.campaigns.service import load_campaign
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, StaleDataError, ValidationError
@@ -320,7 +321,11 @@ def _save_edited(act: Actor, view: LetterView, form: Any) -> None:
 
     saved = db.run(save, act)
     if form.list_recipient_edits():
-        form.show_recipient(db.fetch(load_campaign, view.campaign_id).addressee)
+        stored = db.fetch(load_campaign, view.campaign_id).addressee
+        notice = describe_removed_details(form.read_addressee(), stored)
+        if notice and "HX-Request" not in request.headers:
+            flash_message(notice)
+        form.show_recipient(stored)
     for code in texts:
         _set_base_version(form, saved[code])
 

@@ -65,7 +65,8 @@ def test_system_error_while_rendering_is_not_reported_as_an_alteration():
     wrapped = ValueError()
     wrapped.__cause__ = MemoryError()
     for error in (MemoryError(), ImportError(), OSError(errno.ENOMEM, ""), wrapped):
-        assert_not_checked(verify(data, proof, render=partial(fail, error)))
+        with pytest.raises(type(error)):  # It ends the sandbox, so the file counts as not checked.
+            verify(data, proof, render=partial(fail, error))
     for error in (ValueError(), OSError("broken image")):
         assert verify(data, proof, render=partial(fail, error)).finding is VerificationStatus.altered
 
