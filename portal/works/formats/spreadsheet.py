@@ -14,7 +14,7 @@ import re
 import unicodedata
 import zipfile
 import zlib
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import compress
 from statistics import median_low
@@ -338,7 +338,7 @@ def _check_ignored_columns(grid: Grid, report: ImportReport) -> Iterator[Notice]
             )
             yield Notice("ownership", message)
         mark = find_listing_mark(cells) if _LISTING_HEADING.search(report.headings[position]) else ""
-        if mark and not _is_confidential(mark):
+        if mark and not (_is_confidential(mark) or _list_secrecy_ticks(report.headings[position], cells)):
             message = msg(
                 "The skipped column “%(column)s” contains “%(text)s”. Check whether works with this "
                 "value may be listed in the letter.",
@@ -371,6 +371,8 @@ _CONFIDENTIAL_MARKS: Final = frozenset(
     )
     for spelling in (word, word.capitalize(), word.title(), word.upper())
 )
+_SECRECY_HEADING: Final = re.compile(r"(?i)\bnda\b|embargo|secret\b|confiden|vertraulich|秘密|機密|社外秘")
+_TICKS: Final = frozenset({"yes", "y", "true", "1", "x", "ja", "○", "〇", "✓", "✔", "はい", "有", "あり"})
 _TITLE_NOTE: Final = re.compile(r"\S\s?[(（\[［【〔※]([^(（\[［【〔※]{2,40})$")
 """A note at the end of a title, in brackets or after ※."""
 
@@ -379,19 +381,26 @@ def _is_confidential(text: str) -> bool:
     return text in _CONFIDENTIAL_MARKS or says_confidential(text)
 
 
+def _list_secrecy_ticks(heading: str, cells: Iterable[str]) -> set[str]:
+    """Return the *cells* that answer yes to a heading such as "Under NDA"."""
+    answers = set(cells) if _SECRECY_HEADING.search(heading) else ()
+    return {text for text in answers if text.strip().casefold() in _TICKS}
+
+
 def _find_confidential_rows(grid: Grid, table: MappedTable) -> dict[int, tuple[str, str]]:
     """Return (heading, text) by row index for the unused cells and titles that mark a row as confidential."""
     found: dict[int, tuple[str, str]] = {}
     for position, (heading, key) in enumerate(zip(table.layout.headings, table.layout.fields, strict=True)):
         column = grid.columns[position]
         is_searched = key in TITLE_FIELDS if key else not _NAME_HEADING.fullmatch(heading)
-        if not is_searched or not may_be_confidential("\n".join(column)):
+        ticks = set() if key else _list_secrecy_ticks(heading, column)
+        if not (ticks or (is_searched and may_be_confidential("\n".join(column)))):
             continue
         texts = set(filter(may_be_confidential, set(column)))
         if key:
             marks = {text for text in texts if any(map(_is_confidential, _TITLE_NOTE.findall(text.strip())))}
         else:
-            marks = set(filter(_is_confidential, texts))
+            marks = ticks.union(filter(_is_confidential, texts))
         by_line = {line: text for line, text in zip(grid.lines, column, strict=True) if text in marks}
         for index, line in enumerate(table.lines):
             if line in by_line:

@@ -227,8 +227,13 @@ def test_either_listing_column_withholds_a_work(heading, yes, no):
     assert [warning.line for warning in result.report.warnings] == [2]
 
 
+def test_yes_under_a_heading_about_secrecy_withholds_the_work():
+    result = read("Title,Under NDA\nFog,yes\nDew,no\n")
+    assert (values(result, "consent"), result.report.notices) == (["withheld", None], ())
+
+
 def test_ignored_column_about_listing_produces_notice():
-    (notice,) = read_column("Under NDA", "yes").report.notices
+    (notice,) = read_column("Under NDA", "maybe").report.notices
     assert notice.code == "ignored-listing-column"
 
 
