@@ -188,6 +188,16 @@ def test_titles_are_recorded_with_the_answer_or_not_at_all(letter, staff):  # no
         assert page.press(APPROVE, pasted=EMAIL).html.xpath("//main//li/bdi/text()") == ["Sun", "Moon"]
 
 
+def test_request_to_withhold_is_shown_before_any_title_is_recorded(letter, staff):  # noqa: F811
+    view = send(letter)
+    add_colleague(letter)
+    titles = "Sun\nMoon\nPlease do not publish the last one"
+    form = open_form(staff, view)
+    page = form.press(APPROVE, naming="public", listing="public", pasted=EMAIL, works_titles=titles)
+    assert "Tick the titles that may be listed." in page.text
+    assert page.press(APPROVE, keep_line="1").html.xpath("//main//li/bdi/text()") == ["Sun"]
+
+
 def test_titles_extend_a_list_from_staff_unless_the_page_is_stale(app, letter, staff):  # noqa: F811
     view = send(letter)
     form, stale = open_form(staff, view), open_form(staff, view)

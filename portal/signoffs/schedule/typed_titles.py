@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from portal.core.patterns import compile_lazily
+from portal.works.formats.confidential_remarks import says_confidential
 
 MAX_TYPED_LINES: Final = 2_000
 _MAX_TYPED_CHARACTERS: Final = 100_000
@@ -87,6 +88,13 @@ _POLITE_ENDING: Final = compile_lazily(
     r"(?:ま(?:す|せん|した)|で(?:す|した|しょう)|ください|下さい)[かが]?[?!]?$"
 )
 
+_SEPARATOR: Final = compile_lazily(r"[()\[\]【】〔〕<>《》※■*:;,、。/|–—]| - | (?=[^ -~])")
+_OTHER_LINES: Final = compile_lazily(
+    r"以下|以上|以降|[上下]記|ここ(?:から|まで)|[点つ行番]目|最[初後]の(?:\d|作品|著作物|もの)"
+    rf"|\b(?:following|above|below|the rest|these|(?:last|first) (?:one|two)|{_WORKS})\b"
+)
+_REFUSAL: Final = compile_lazily(r"(?:\bnot|n['’]t) (?:publish|list|disclose)\b|\bwithhold\b")
+
 
 def is_too_long(lines: Sequence[str]) -> bool:
     """Return True if the list must be uploaded instead of typed."""
@@ -115,7 +123,27 @@ def split_quoted_titles(line: str) -> list[str]:
 
 
 def is_doubtful(title: str) -> bool:
-    """Return True if a line looks like "none", a heading or a note. Only the signer can decide that it is."""
+    """Return True if a line may be confidential or may not be a title. Only the signer can decide."""
+    return _is_note(title) or is_confidential(title)
+
+
+def is_confidential(line: str) -> bool:
+    """Return True for a title with a confidentiality mark, or for a request to withhold titles."""
+    return says_confidential(line) or is_withholding_request(line)
+
+
+def is_withholding_request(line: str) -> bool:
+    """Return True for a request or heading about withholding, which may apply to any of the other lines."""
+    text = unicodedata.normalize("NFKC", line).casefold()
+    if not says_confidential(text):
+        is_heading = says_confidential(re.sub(_WORKS, "title", text))  # "Unannounced films"
+        return is_heading or bool(_REFUSAL.search(text) and _is_note(line))
+    parts = [part for part in _SEPARATOR.split(text) if part.strip()]
+    return bool(_OTHER_LINES.search(text)) or all(map(says_confidential, parts))
+
+
+def _is_note(title: str) -> bool:
+    """Return True if a line looks like "none", a heading or a note."""
     text = unicodedata.normalize("NFKC", title).casefold().strip("()[] ").rstrip(".。")
     is_sentence = _is_sentence_case(title) or _POLITE_ENDING.search(text)
     is_remark = is_sentence and _CORRESPONDENCE.search(text)

@@ -24,7 +24,12 @@ from portal.signoffs.forms.answers import NO_LIST, SignoffForm
 from portal.signoffs.forms.offline import OfflineAnswerForm
 from portal.signoffs.schedule import signing_list, typed_lists
 from portal.signoffs.schedule.earlier_lists import copy_earlier_list
-from portal.signoffs.schedule.typed_titles import is_doubtful, is_too_long
+from portal.signoffs.schedule.typed_titles import (
+    is_confidential,
+    is_doubtful,
+    is_too_long,
+    is_withholding_request,
+)
 from portal.signoffs.views.base import bp
 from portal.web.context import current_actor
 from portal.web.forms import Form
@@ -37,7 +42,7 @@ from portal.works.views.uploads import start_import
 
 @dataclass(frozen=True)
 class _TypedWorks:
-    """The typed titles, and the signer's answer about the lines that do not look like titles.
+    """The typed titles, and the signer's answer about the lines that may be confidential or not titles.
 
     ``digest`` identifies the ``doubted`` lines. ``is_seen`` means that the submitted page showed them.
     ``is_table`` means that the text has columns, and is left to `import_pasted_table`.
@@ -55,6 +60,11 @@ class _TypedWorks:
     def left_out(self) -> frozenset[str]:
         """The lines that are not to be listed."""
         return frozenset(self.doubted) - self.kept | self.unticked
+
+    @property
+    def has_confidential(self) -> bool:
+        """Whether a line marks a title as confidential or asks to withhold some."""
+        return any(map(is_confidential, self.doubted))
 
     @property
     def has_separators(self) -> bool:
@@ -75,7 +85,7 @@ def read_typed_works(form: SignoffForm | OfflineAnswerForm) -> _TypedWorks:
         titles = [row.title for row in signing_list.parse_titles(text)]
     except signing_list.PastedTableError:
         return _TypedWorks([], [], "", is_seen=False, kept=frozenset(), is_table=True)
-    doubted = list(filter(is_doubtful, titles))
+    doubted = titles if any(map(is_withholding_request, titles)) else list(filter(is_doubtful, titles))
     digest = digest_of(doubted)
     is_seen = request.form.get("shown_lines") == digest
     ticked = set(request.form.getlist("keep_line") if is_seen else ())

@@ -3,7 +3,7 @@
 import pytest
 
 from portal.signoffs.schedule.signing_list import parse_titles
-from portal.signoffs.schedule.typed_titles import is_doubtful
+from portal.signoffs.schedule.typed_titles import is_confidential, is_doubtful, is_withholding_request
 
 
 @pytest.mark.parametrize(
@@ -91,3 +91,43 @@ def test_sentences_to_the_secretariat_are_doubted_but_other_sentences_are_not():
     lines += ["Sent from my phone", "最後の作品は載せないでください", "翻訳版も対象になりますか？"]
     titles = ["Please Do Not Feed the Gulls", "The wind in the barley", "Our town", "海はまだ青いですか？"]
     assert list(filter(is_doubtful, lines + titles)) == lines
+
+
+def test_title_with_a_confidentiality_mark_is_doubted_alone():
+    lines = [
+        "銀河の未刊（非公開）",
+        "銀河の続編 ※社外秘",
+        "【未発表】銀河",
+        "銀河　非公開",
+        "銀河（来春まで非公開）",
+    ]
+    lines += ["Night Ferry (confidential)", "Night Ferry - do not publish yet", "[PRIVATE] Night Ferry"]
+    titles = [
+        "L.A. Confidential",
+        "Top Secret!",
+        "秘密",
+        "Private Lives",
+        "Ferry: Private Eyes",
+        "未発表曲集",
+    ]
+    titles += ["Ferry (Private Edition)", "非公開の恋", "Above Private Waters", "Confidential Agent"]
+    assert list(filter(is_doubtful, lines + titles)) == lines
+    assert list(filter(is_withholding_request, lines + titles)) == []
+
+
+def test_requests_and_headings_about_withholding_are_recognised():
+    lines = [
+        "以下は非公開",
+        "上記2点目は未発表のため公表しないでください",
+        "【非公開】",
+        "※以下、社外秘",
+        "未発表作品",
+    ]
+    lines += [
+        "最後の作品は載せないでください",
+        "銀河の秘作は非公開です",
+        "Please do not publish the last one",
+    ]
+    lines += ["Confidential:", "Unannounced titles", "Night Ferry is confidential", "Not for publication"]
+    assert list(filter(is_withholding_request, lines)) == lines
+    assert list(filter(is_confidential, ["Films:", "Sent from my phone", "以上"])) == []

@@ -66,6 +66,27 @@ def test_signed_in_signer_is_asked_about_each_new_doubted_line(site, round_id, l
     assert signed_titles() == ["Sun"]
 
 
+def test_title_marked_confidential_is_left_out_by_default(link, signed_titles):
+    page = link.press("Approve and sign", works_titles="Sun\nNight Ferry (confidential)", **ANSWER)
+    assert "Tick the titles that may be listed." in page.text
+    page.enter_code()
+    assert signed_titles() == ["Sun"]
+
+
+@pytest.mark.parametrize("is_signed_in", [False, True])
+def test_request_to_withhold_leaves_out_every_line_until_it_is_ticked(link, signed_titles, is_signed_in):
+    lines = ["銀河の朝", "銀河の未刊（非公開）", "以下は非公開", "銀河の秘作"]
+    page = start_session(link) if is_signed_in else link
+    page = page.press("Approve and sign", works_titles="\n".join(lines), **ANSWER)
+    assert read_lines(page, "left-out-lines") == lines
+    assert "Tick the titles that may be listed." in page.text
+    if is_signed_in:
+        page.press("Sign with these details", keep_line="1")
+    else:
+        page.press("Confirm and sign", email_code=read_secrets("signoffs/code")[-1]["code"], keep_line="1")
+    assert signed_titles() == ["銀河の朝"]
+
+
 def test_signed_in_signer_gets_no_extra_page_for_plain_titles(link, signed_titles):
     start_session(link).press("Approve and sign", works_titles="- Sun", **ANSWER)
     assert signed_titles() == ["Sun"]
