@@ -373,6 +373,7 @@ _CONFIDENTIAL_MARKS: Final = frozenset(
 )
 _SECRECY_HEADING: Final = re.compile(r"(?i)\bnda\b|embargo|secret\b|confiden|vertraulich|秘密|機密|社外秘")
 _TICKS: Final = frozenset({"yes", "y", "true", "1", "x", "ja", "○", "〇", "✓", "✔", "はい", "有", "あり"})
+_REFERS_BELOW: Final = re.compile(r"(?i)以下|下記|ここから|\bbelow\b|\bfollowing\b")
 _TITLE_NOTE: Final = re.compile(r"\S\s?[(（\[［【〔※]([^(（\[［【〔※]{2,40})$")
 """A note at the end of a title, in brackets or after ※."""
 
@@ -388,7 +389,10 @@ def _list_secrecy_ticks(heading: str, cells: Iterable[str]) -> set[str]:
 
 
 def _find_confidential_rows(grid: Grid, table: MappedTable) -> dict[int, tuple[str, str]]:
-    """Return (heading, text) by row index for the unused cells and titles that mark a row as confidential."""
+    """Return (heading, text) by row index for the unused cells and titles that mark a row as confidential.
+
+    A line such as 以下は非公開 marks every row from there on.
+    """
     found: dict[int, tuple[str, str]] = {}
     for position, (heading, key) in enumerate(zip(table.layout.headings, table.layout.fields, strict=True)):
         column = grid.columns[position]
@@ -402,6 +406,9 @@ def _find_confidential_rows(grid: Grid, table: MappedTable) -> dict[int, tuple[s
         else:
             marks = ticks.union(filter(_is_confidential, texts))
         by_line = {line: text for line, text in zip(grid.lines, column, strict=True) if text in marks}
+        dividers = {text for text in texts if key and _REFERS_BELOW.search(text) and says_confidential(text)}
+        if divider := next((one for one in zip(grid.lines, column, strict=True) if one[1] in dividers), None):
+            by_line = {line: divider[1] for line in table.lines if line >= divider[0]} | by_line
         for index, line in enumerate(table.lines):
             if line in by_line:
                 found.setdefault(index, (heading or str(position + 1), by_line[line]))

@@ -73,3 +73,9 @@ def test_title_that_ends_in_a_mark_is_withheld():
     marked = ["銀河の未刊（非公開）", "Night Ferry (confidential)", "霧 ※社外秘"]
     real = ["L.A. Confidential", "Confidential", "Tide (Confidential Mix)", "Dew (not confidential)"]
     assert read_listings("\n".join(["Title", *marked, *real])) == ["withheld"] * 3 + [None] * 4
+
+
+@pytest.mark.parametrize("divider", ["以下は非公開", "The titles below are confidential"])
+def test_divider_withholds_the_rows_below_it(divider):
+    rows = read_works_file(f"Title,Year\nFog,2001\n{divider},\nDew,2002\n".encode()).rows
+    assert [row.title for row in rows if row.consent != "withheld"] == ["Fog"]
