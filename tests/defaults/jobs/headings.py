@@ -50,7 +50,7 @@ class UploadUnknownHeading:
 class _TypedRemark:
     """The API takes no typed titles, so these jobs have no ``by_program``."""
 
-    typed = "Night Ferry\nNone, we only print for others\nPlease do not publish the last one"
+    typed = "Night Ferry\nNone, we only print for others\nMore coming when we are back from leave"
 
     def __init__(self, request):
         request.getfixturevalue("sqlite_database")
