@@ -68,9 +68,10 @@ class IssuedLetterFixture:
         self.start_supplement()
         return self.issue_with(*members)
 
-    def issue_follow_up(self, deadline: date = date(2027, 9, 1)) -> IssueView:
+    def issue_follow_up(self, deadline: date = date(2027, 9, 1), *, edit=lambda: None) -> IssueView:
         today = self.scenario.staff.at.date()
         self.scenario.letter_id = self.run(start_follow_up_letter, deadline=deadline, today=today).id
+        edit()
         self.scenario.publish()
         return self.issue_with(0, 2)
 
