@@ -18,7 +18,7 @@ from portal import db
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import visibility
-from portal.drafting.discussion import comments, policy, proposals
+from portal.drafting.discussion import comments, decisions, policy, proposals
 from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.visibility import Audience, SharingMode
 from tests.application.rows import insert
@@ -99,7 +99,7 @@ class CanaryApp:
             changes=[TextChange(ChangeKind.reword, place, len(passage), len(passage), " canaryproposal")],
             source="canaryfile.docx",
         )
-        db.run(proposals.decline_proposal, scenario.staff, proposal_id=proposal.id, reason="canarydeclined")
+        db.run(decisions.decline_proposal, scenario.staff, proposal_id=proposal.id, reason="canarydeclined")
         self.url_values |= {"comment_id": private.id, "proposal_id": proposal.id, "since": first.id}
         self.url_values |= {"section_id": place[0], "block_id": place[1], "code": "en"}
 

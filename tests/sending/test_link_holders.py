@@ -11,7 +11,7 @@ import sqlalchemy as sa
 from portal import db
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
-from portal.drafting.discussion import comments, proposals
+from portal.drafting.discussion import comments, decisions, proposals
 from portal.drafting.docx.package import open_docx
 from portal.drafting.docx.reader import read_docx_edits
 from portal.drafting.docx.writer import DocxMetadata, write_docx
@@ -122,7 +122,7 @@ def test_comment_reply_and_proposal_decision_are_emailed_only_to_author_with_lin
     comment, proposal = add_comment_and_proposal(office, holders[JANE].act)
     reply = {"text": "Berth fees.", "audience": Audience.participants}
     db.run(comments.reply_to_comment, office.staff, comment_id=comment.id, **reply)
-    db.run(proposals.decline_proposal, office.staff, proposal_id=proposal.id, reason="Too formal.")
+    db.run(decisions.decline_proposal, office.staff, proposal_id=proposal.id, reason="Too formal.")
     for template, expected in (("drafting/answered", "has replied"), ("drafting/decided", "Too formal.")):
         ((to, (text, token)),) = read_emails(template).items()
         assert (to, open_link(token).name) == (JANE, "Jane Smith")

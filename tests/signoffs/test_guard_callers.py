@@ -25,7 +25,7 @@ from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
 from portal.drafting.antitrust import holds
 from portal.drafting.corrections import publish_editorial_revision
-from portal.drafting.discussion import proposals
+from portal.drafting.discussion import decisions, proposals
 from portal.drafting.discussion.comments import moderate_comment
 from portal.drafting.docx.importer import import_word_edits
 from portal.drafting.text.edits import make_rewording
@@ -236,7 +236,7 @@ def test_staff_cannot_name_an_unnamed_signer_in_a_text_that_other_companies_read
             db.run, moderate_comment, staff, comment_id=comment.id, let=False, reason=text
         ),
         "decline a proposal": partial(
-            db.run, proposals.decline_proposal, staff, proposal_id=proposal.id, reason=text
+            db.run, decisions.decline_proposal, staff, proposal_id=proposal.id, reason=text
         ),
         "return a works list": partial(
             db.run, return_submission, staff, submission_id=submission.id, reason=text, **scope

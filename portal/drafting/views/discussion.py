@@ -18,11 +18,12 @@ from portal.core.errors import NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.drafting import service
-from portal.drafting.discussion import comments, passages, policy, proposals
+from portal.drafting.discussion import comments, decisions, passages, policy, proposals
 from portal.drafting.discussion.comments import ThreadView
 from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH
 from portal.drafting.discussion.proposal_queries import count_proposed_languages
-from portal.drafting.discussion.proposals import PassageChanged, ProposalView
+from portal.drafting.discussion.proposal_rebase import PassageChanged
+from portal.drafting.discussion.proposals import ProposalView
 from portal.drafting.forms.rich_text import RichTextField
 from portal.drafting.prosemirror import EditorMode
 from portal.drafting.service import RevisionView
@@ -234,7 +235,7 @@ def withdraw_proposal(proposal_id: str) -> ResponseReturnValue:
 def decline(proposal_id: str) -> ResponseReturnValue:
     """Decline a proposal."""
     db.run(
-        proposals.decline_proposal,
+        decisions.decline_proposal,
         current_actor(),
         proposal_id=proposal_id,
         reason=request.form.get("reason", ""),
@@ -249,10 +250,10 @@ def accept(proposal_id: str) -> ResponseReturnValue:
     With ``whole_file``, accept every proposal from the same Word file that still applies.
     """
     service.require_not_issued(
-        db.read(proposals.get_proposal_letter, current_actor(), proposal_id=proposal_id)
+        db.read(decisions.get_proposal_letter, current_actor(), proposal_id=proposal_id)
     )
     if "whole_file" in request.form:
-        left = db.run(proposals.accept_file_proposals, current_actor(), proposal_id=proposal_id)
+        left = db.run(decisions.accept_file_proposals, current_actor(), proposal_id=proposal_id)
         return _redirect_back(
             msg(
                 "Proposals from this file that need a separate decision: %(n)s. Any others were accepted.",
@@ -263,7 +264,7 @@ def accept(proposal_id: str) -> ResponseReturnValue:
         )
     try:
         db.run(
-            proposals.accept_proposal,
+            decisions.accept_proposal,
             current_actor(),
             proposal_id=proposal_id,
             instead_of=request.form.get("instead_of"),
@@ -274,7 +275,7 @@ def accept(proposal_id: str) -> ResponseReturnValue:
 
 
 def _describe_acceptance(proposal_id: str) -> LazyMessage:
-    letter = db.read(proposals.get_proposal_letter, current_actor(), proposal_id=proposal_id)
+    letter = db.read(decisions.get_proposal_letter, current_actor(), proposal_id=proposal_id)
     if len(letter.languages) <= db.fetch(count_proposed_languages, proposal_id):
         return msg("Draft updated.")
     return msg("Draft updated. Check whether the same change is needed in the other languages.")
@@ -303,14 +304,14 @@ class AdaptForm(Form):
 def adapt(proposal_id: str) -> ResponseReturnValue:
     """Accept a proposal with different wording."""
     service.require_not_issued(
-        db.read(proposals.get_proposal_letter, current_actor(), proposal_id=proposal_id)
+        db.read(decisions.get_proposal_letter, current_actor(), proposal_id=proposal_id)
     )
     form = AdaptForm()
     if not form.validate_on_submit():
         return _render_adapt_page(proposal_id, form=form if form.is_submitted() else None)
     try:
         db.run(
-            proposals.adapt_proposal,
+            decisions.adapt_proposal,
             current_actor(),
             proposal_id=proposal_id,
             text=form.text.data or "",
@@ -334,11 +335,11 @@ def _render_adapt_page(
 ) -> ResponseReturnValue:
     """Render the form with the current passage, and as much of the proposal or the typed text as fits it."""
     proposal, current_text = db.read(
-        proposals.get_proposal_with_passage, current_actor(), proposal_id=proposal_id
+        decisions.get_proposal_with_passage, current_actor(), proposal_id=proposal_id
     )
     adapt_form = form or AdaptForm(None, text=proposal.after, instead_of=proposal.passage)
     base, wanted, fits = adapt_form.instead_of.data or "", adapt_form.text.data or "", True
-    changed_list = db.read(proposals.find_changed_list, current_actor(), proposal_id=proposal_id)
+    changed_list = db.read(decisions.find_changed_list, current_actor(), proposal_id=proposal_id)
     if proposal.change.kind == "reword" and current_text is not None:
         adapt_form.text.data, fits = merge_words(base, current_text, wanted)
         if (changed_list and not form) or wanted == current_text:
@@ -350,7 +351,7 @@ def _render_adapt_page(
     # The next submission is checked against the wording shown here.
     adapt_form.instead_of.data = current_text or ""
     adapt_form.shown_list.data = changed_list[1] if changed_list else ""
-    letter = db.read(proposals.get_proposal_letter, current_actor(), proposal_id=proposal_id)
+    letter = db.read(decisions.get_proposal_letter, current_actor(), proposal_id=proposal_id)
     page = render_template(
         "drafting/adapt.html",
         proposal=proposal,

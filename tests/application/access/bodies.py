@@ -22,7 +22,7 @@ from portal.dashboard import member_merge
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.composition import library
-from portal.drafting.discussion import proposals
+from portal.drafting.discussion import decisions
 from portal.drafting.docx import writer
 from portal.drafting.wizard import examples
 from portal.drafting.wizard import service as wizard
@@ -90,7 +90,7 @@ def _vote_upload_id(world: World) -> str:
 
 
 def _adapt_proposal(world: World) -> Body:
-    _view, text = _read(proposals.get_proposal_with_passage, proposal_id=world.things["own"]["proposal_id"])
+    _view, text = _read(decisions.get_proposal_with_passage, proposal_id=world.things["own"]["proposal_id"])
     return {"text": "Words of ours.", "instead_of": text}
 
 

@@ -8,8 +8,9 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.drafting import service, working_copy
-from portal.drafting.discussion import proposal_queries, proposals
-from portal.drafting.discussion.proposals import PassageChanged, ProposalState
+from portal.drafting.discussion import decisions, proposal_queries, proposals
+from portal.drafting.discussion.proposal_rebase import PassageChanged
+from portal.drafting.discussion.proposals import ProposalState
 from portal.drafting.text import edits, plain_text, redline
 from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.text.redline import rebuild_new_text, rebuild_old_text
@@ -81,14 +82,14 @@ def test_accepted_proposal_is_applied_to_working_copy(scenario):
         "We ask for an answer.",
     )
     assert (proposal.place, proposal.passage, proposal.state) == (place, text, ProposalState.open)
-    db.run(proposals.accept_proposal, scenario.staff, proposal_id=proposal.id)
+    db.run(decisions.accept_proposal, scenario.staff, proposal_id=proposal.id)
     assert edits.get_passage_source(get_working_text(scenario), place) == "We ask for an answer."
     (proposal,) = list_proposals(scenario, get_signatory(scenario))
     assert (proposal.state, proposal.taken) == (ProposalState.accepted, "")
     assert list_proposals(scenario)[0].taken == "We ask for an answer."
     assert list_emailed_outcomes(scenario) == ["accepted"]
     with pytest.raises(Conflict):
-        db.run(proposals.decline_proposal, scenario.staff, proposal_id=proposal.id, reason="No.")
+        db.run(decisions.decline_proposal, scenario.staff, proposal_id=proposal.id, reason="No.")
 
 
 @pytest.mark.variation
@@ -96,7 +97,7 @@ def test_proposal_is_applied_after_its_passage_has_shifted(scenario):
     place, text = get_passage(scenario)
     (proposal,) = propose(scenario, TextChange(ChangeKind.reword, place, len(text), len(text), " Thank you."))
     edit_working_copy(scenario, TextChange(ChangeKind.insert, (place[0], ""), text="A new first paragraph."))
-    db.run(proposals.accept_proposal, scenario.staff, proposal_id=proposal.id)
+    db.run(decisions.accept_proposal, scenario.staff, proposal_id=proposal.id)
     texts = [passage.text for section in get_working_text(scenario).sections for passage in section.blocks]
     assert text + " Thank you." in texts
     assert "A new first paragraph." in texts
@@ -109,16 +110,16 @@ def test_proposal_does_not_overwrite_passage_edited_meanwhile(scenario):
         scenario, TextChange(ChangeKind.reword, place, 0, len(text), text.replace(" ", " so ", 1))
     )
     with pytest.raises(PassageChanged) as caught:
-        db.run(proposals.accept_proposal, scenario.staff, proposal_id=proposal.id)
+        db.run(decisions.accept_proposal, scenario.staff, proposal_id=proposal.id)
     error = caught.value
     assert (error.then, error.now, error.wanted) == (text, text.replace(" ", " so ", 1), "Ours.")
     with pytest.raises(PassageChanged):
         db.run(
-            proposals.adapt_proposal, scenario.staff, proposal_id=proposal.id, text="Mine.", instead_of=text
+            decisions.adapt_proposal, scenario.staff, proposal_id=proposal.id, text="Mine.", instead_of=text
         )
     assert list_proposals(scenario)[0].state is ProposalState.open
     db.run(
-        proposals.adapt_proposal,
+        decisions.adapt_proposal,
         scenario.staff,
         proposal_id=proposal.id,
         text="Mine.",
@@ -135,9 +136,9 @@ def test_declining_proposal_requires_reason_and_leaves_text_unchanged(scenario):
     (proposal,) = propose(scenario, rewording(scenario))
     before = get_working_text(scenario)
     with pytest.raises(ValidationError):
-        db.run(proposals.decline_proposal, scenario.staff, proposal_id=proposal.id, reason=" ")
+        db.run(decisions.decline_proposal, scenario.staff, proposal_id=proposal.id, reason=" ")
     db.run(
-        proposals.decline_proposal, scenario.staff, proposal_id=proposal.id, reason="The law says otherwise."
+        decisions.decline_proposal, scenario.staff, proposal_id=proposal.id, reason="The law says otherwise."
     )
     assert get_working_text(scenario) == before
     (proposal,) = list_proposals(scenario, get_signatory(scenario))
@@ -154,7 +155,7 @@ def test_concurrent_accepts_apply_proposal_once(scenario):
     def accept():
         start.wait()
         try:
-            db.run(proposals.accept_proposal, scenario.staff, proposal_id=proposal.id)
+            db.run(decisions.accept_proposal, scenario.staff, proposal_id=proposal.id)
             outcomes.append("accepted")
         except Conflict:
             outcomes.append("refused")
@@ -184,7 +185,7 @@ def test_proposals_from_one_file_can_be_accepted_individually(scenario):
     ).document
     text = plain_text.ParsedText(published.subject["en"], published.sections["en"])
     for proposal in created[::-1]:
-        db.run(proposals.accept_proposal, scenario.staff, proposal_id=proposal.id)
+        db.run(decisions.accept_proposal, scenario.staff, proposal_id=proposal.id)
     expected = edits.apply_changes(text, changes)
     assert [[block.text for block in section.blocks] for section in get_working_text(scenario).sections] == [
         [block.text for block in section.blocks] for section in expected.sections
@@ -192,12 +193,12 @@ def test_proposals_from_one_file_can_be_accepted_individually(scenario):
 
 
 @pytest.mark.variation
-@pytest.mark.parametrize("accept", [proposals.accept_proposal, proposals.accept_file_proposals])
+@pytest.mark.parametrize("accept", [decisions.accept_proposal, decisions.accept_file_proposals])
 def test_changes_from_one_file_to_one_sentence_do_not_conflict(scenario, accept):
     place, source = get_passage(scenario)
     changes = [TextChange(ChangeKind.reword, place, n, n, "X") for n in (0, 2)]
     first, second = propose(scenario, *changes, source="markup.docx")
-    db.run(proposals.accept_proposal, scenario.staff, proposal_id=first.id)
+    db.run(decisions.accept_proposal, scenario.staff, proposal_id=first.id)
     db.run(accept, scenario.staff, proposal_id=second.id)
     assert edits.get_passage_source(get_working_text(scenario), place) == f"X{source[:2]}X{source[2:]}"
 
@@ -212,7 +213,7 @@ def test_proposals_follow_comment_visibility_rules(scenario):
     ]
     assert list_proposals(scenario, get_signatory(scenario, 1)) == ()
     db.run(proposals.moderate_proposal, scenario.staff, proposal_id=shared.id, let=True)
-    db.run(proposals.decline_proposal, scenario.staff, proposal_id=shared.id, reason="As we said to you.")
+    db.run(decisions.decline_proposal, scenario.staff, proposal_id=shared.id, reason="As we said to you.")
     (proposal,) = list_proposals(scenario, get_signatory(scenario, 1))
     assert (proposal.after, proposal.answer, proposal.author.member) == ("For all.", "", None)
 
@@ -236,7 +237,7 @@ def test_only_author_can_withdraw_proposal(scenario):
         db.run(proposals.withdraw_proposal, get_signatory(scenario, 1), proposal_id=proposal.id)
     db.run(proposals.withdraw_proposal, get_signatory(scenario), proposal_id=proposal.id)
     with pytest.raises(Conflict):
-        db.run(proposals.accept_proposal, scenario.staff, proposal_id=proposal.id)
+        db.run(decisions.accept_proposal, scenario.staff, proposal_id=proposal.id)
 
 
 def test_empty_or_invalid_proposal_is_rejected(scenario):
@@ -253,7 +254,7 @@ def test_empty_or_invalid_proposal_is_rejected(scenario):
     with pytest.raises(NotFound):
         propose(scenario, TextChange(ChangeKind.remove, ("facts", "p99")))
     with pytest.raises(Forbidden):
-        db.run(proposals.accept_proposal, get_signatory(scenario), proposal_id="0" * 32)
+        db.run(decisions.accept_proposal, get_signatory(scenario), proposal_id="0" * 32)
     assert list_proposals(scenario) == ()
 
 
@@ -266,9 +267,9 @@ def test_held_proposal_can_be_declined_but_not_accepted(scenario):
     assert proposal.is_held
     assert list_proposals(scenario, get_signatory(scenario, 1)) == ()
     with pytest.raises(Conflict):
-        db.run(proposals.accept_proposal, scenario.staff, proposal_id=proposal.id)
+        db.run(decisions.accept_proposal, scenario.staff, proposal_id=proposal.id)
     db.run(
-        proposals.decline_proposal,
+        decisions.decline_proposal,
         scenario.staff,
         proposal_id=proposal.id,
         reason="Nobody agrees on that here.",
@@ -286,8 +287,8 @@ def test_one_files_changes_are_accepted_together_except_conflicts(scenario):
     propose(scenario, added, act=scenario.signatories[scenario.member_ids[1]], source="a.docx")
     edit_working_copy(scenario, rewording(scenario, "別の文です。", "ja"), "ja")
     with pytest.raises(Forbidden):
-        db.run(proposals.accept_file_proposals, act, proposal_id=first.id)
-    assert db.run(proposals.accept_file_proposals, scenario.staff, proposal_id=first.id) == 1
+        db.run(decisions.accept_file_proposals, act, proposal_id=first.id)
+    assert db.run(decisions.accept_file_proposals, scenario.staff, proposal_id=first.id) == 1
     assert [item.is_open for item in list_proposals(scenario)] == [False, False, True, True, True]
     texts = [block.text for section in get_working_text(scenario).sections for block in section.blocks]
     assert texts[texts.index("We ask for an answer.") + 1] == added.text
@@ -298,4 +299,4 @@ def test_accepting_a_file_skips_wording_held_for_counsel(scenario):
     change = rewording(scenario, "We should all agree on a minimum price and boycott them.")
     (held,) = propose(scenario, change, source="a.docx")
     assert held.is_held
-    assert db.run(proposals.accept_file_proposals, scenario.staff, proposal_id=held.id) == 1
+    assert db.run(decisions.accept_file_proposals, scenario.staff, proposal_id=held.id) == 1

@@ -4,7 +4,7 @@ import pytest
 
 from portal import db
 from portal.core.errors import Conflict
-from portal.drafting.discussion import proposals
+from portal.drafting.discussion import decisions, proposals
 from portal.drafting.docx import importer, package, reader
 from portal.drafting.text.plain_text import remove_ids
 from portal.drafting.visibility import Audience
@@ -45,11 +45,11 @@ def list_open(draft):
 
 
 def accept(draft, proposal_id):
-    db.run(proposals.accept_proposal, draft.scenario.staff, proposal_id=proposal_id)
+    db.run(decisions.accept_proposal, draft.scenario.staff, proposal_id=proposal_id)
 
 
 def accept_all(draft, ids):
-    return db.run(proposals.accept_file_proposals, draft.scenario.staff, proposal_id=ids[0])
+    return db.run(decisions.accept_file_proposals, draft.scenario.staff, proposal_id=ids[0])
 
 
 def list_paragraphs(draft):
@@ -138,11 +138,11 @@ def test_neither_half_applies_if_they_conflict_with_an_accepted_change(draft, ed
     ids = upload(draft, word)
     assert accept_all(draft, ids) == len(ids) == 2
     for proposal_id in ids:
-        _, shown = db.read(proposals.get_proposal_with_passage, staff, proposal_id=proposal_id)
+        _, shown = db.read(decisions.get_proposal_with_passage, staff, proposal_id=proposal_id)
         with pytest.raises(Conflict, match="splitting or joining"):
-            db.run(proposals.accept_proposal, staff, proposal_id=proposal_id, instead_of=shown)
+            db.run(decisions.accept_proposal, staff, proposal_id=proposal_id, instead_of=shown)
         with pytest.raises(Conflict, match="cannot be edited"):
-            db.run(proposals.adapt_proposal, staff, proposal_id=proposal_id, text=HARM, instead_of=shown)
+            db.run(decisions.adapt_proposal, staff, proposal_id=proposal_id, text=HARM, instead_of=shown)
     assert draft.text == before
 
 

@@ -7,7 +7,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from portal import db
-from portal.drafting.discussion import proposals
+from portal.drafting.discussion import decisions, proposals
 from portal.drafting.text.edits import make_rewording
 from portal.drafting.visibility import Audience
 from tests.signoffs.scenario import build_scenario
@@ -199,8 +199,8 @@ def test_one_files_changes_to_a_lead_in_and_its_list_belong_together(app, has_ri
     created = db.run(proposals.create_proposals, author, changes=changes, **arguments)
     if has_rival:
         draft.decide(draft.propose({"close": "widen"}, company=1, paragraph=2) + "/accept")
-        assert db.run(proposals.accept_file_proposals, staff, proposal_id=created[0].id) == 2
+        assert db.run(decisions.accept_file_proposals, staff, proposal_id=created[0].id) == 2
     else:
         for proposal in created:
-            db.run(proposals.accept_proposal, staff, proposal_id=proposal.id)
+            db.run(decisions.accept_proposal, staff, proposal_id=proposal.id)
     assert ("not to:" in draft.text, "hide" in draft.text) == (not has_rival,) * 2

@@ -12,7 +12,7 @@ from portal import db
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.composition.formulas import get_section_heading
-from portal.drafting.discussion import comments, proposals
+from portal.drafting.discussion import comments, decisions, proposals
 from portal.drafting.imports.letterhead import Letterhead
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
@@ -198,7 +198,7 @@ def test_consecutive_insertions_keep_their_order(scenario, imported_revision, or
         [TextChange(ChangeKind.insert, ("text", "p2"), text=word) for word in ("FIRST", "SECOND", "THIRD")],
     )
     for number in order:
-        db.run(proposals.accept_proposal, scenario.staff, proposal_id=created[number].id)
+        db.run(decisions.accept_proposal, scenario.staff, proposal_id=created[number].id)
     assert [block.text for block in scenario.publish().document.sections["en"][0].blocks[2:]] == [
         "FIRST",
         "SECOND",
@@ -219,7 +219,7 @@ def test_proposals_on_identical_table_cells_change_the_right_cell(scenario, impo
         ],
     )
     for proposal in created:
-        db.run(proposals.accept_proposal, scenario.staff, proposal_id=proposal.id)
+        db.run(decisions.accept_proposal, scenario.staff, proposal_id=proposal.id)
     assert "| North | No | 12% |\n| South | Yes, mostly | 30% |" in read_texts(scenario)["en"]
 
 
@@ -235,7 +235,7 @@ def test_proposed_list_item_is_inserted_after_sub_items(staff, scenario, importe
     }
     assert staff.post(f"{path}/proposals/en", data=form).status_code == 303
     (proposal,) = db.read(proposals.list_proposals, scenario.staff, revision_id=imported_revision.id)
-    db.run(proposals.accept_proposal, scenario.staff, proposal_id=proposal.id)
+    db.run(decisions.accept_proposal, scenario.staff, proposal_id=proposal.id)
     assert [b.number for b in scenario.publish().document.iter_blocks("en") if b.style == "1."] == [
         1,
         2,

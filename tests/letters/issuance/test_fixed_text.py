@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 from portal import db
-from portal.drafting.discussion import proposal_queries, proposals
+from portal.drafting.discussion import decisions, proposal_queries, proposals
 from portal.drafting.text.edits import make_rewording
 from portal.drafting.visibility import Audience
 from portal.letters.issuance.cancellation import cancel_issue
@@ -98,7 +98,7 @@ def test_forms_are_refused_but_programs_are_not(site, proposal):
         page = site.post(staff, path, 409, page=passage, **fields).text
         assert REFUSAL in page
         assert (typed in page) == (typed in fields.values()), path
-    db.run(proposals.accept_proposal, staff, proposal_id=proposal.id)
+    db.run(decisions.accept_proposal, staff, proposal_id=proposal.id)
     [stored] = db.read(
         proposal_queries.list_proposals, staff, revision_id=get_latest_revision(site.scenario).id
     )

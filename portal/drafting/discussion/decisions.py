@@ -1,0 +1,361 @@
+"""Let staff accept, adapt or decline proposals, and update the working copy."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import replace
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.campaigns.sharing import require_shareable
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict, NotFound
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.core.state_machine import transition
+from portal.drafting import service, working_copy
+from portal.drafting.discussion.passages import get_language_text
+from portal.drafting.discussion.policy import (
+    clean_comment_text,
+    load_uncleared_holds,
+    lock_contribution,
+    notify_author,
+    quote_for_email,
+)
+from portal.drafting.discussion.proposal_queries import (
+    ProposalView,
+    build_proposal_views,
+    change_from_json,
+    get_source_after_change,
+)
+from portal.drafting.discussion.proposal_rebase import (
+    keep_proposed_order,
+    list_file_proposals,
+    list_transfers,
+    locate_passage,
+    make_conflict,
+    rebase_proposals,
+)
+from portal.drafting.discussion.proposals import record_decision, validate_change
+from portal.drafting.finished_pdf import NOT_EDITABLE
+from portal.drafting.models import PROPOSAL_TRANSITIONS, Proposal, ProposalState
+from portal.drafting.service import LetterView
+from portal.drafting.shared_texts import find_only_reader
+from portal.drafting.text import merge, plain_text
+from portal.drafting.text.diff import DiffKind, diff_text
+from portal.drafting.text.edits import (
+    ChangeKind,
+    EditConflict,
+    TextChange,
+    apply_changes,
+    get_list_sources,
+    get_passage_source,
+    make_insertion,
+    make_rewording,
+)
+from portal.drafting.text.inline import to_plain_text
+from portal.drafting.text.plain_text import ParsedText
+
+
+def get_proposal_letter(session: Session, act: Actor, *, proposal_id: str) -> LetterView:
+    """Return the letter that a proposal would change. Raises `NotFound`."""
+    require_permission(act, Permission.proposal_decide)
+    row = session.get(Proposal, proposal_id)
+    if row is None:
+        raise NotFound
+    return service.get_letter(session, act, letter_id=row.letter_id)
+
+
+def get_proposal_with_passage(
+    session: Session, act: Actor, *, proposal_id: str
+) -> tuple[ProposalView, str | None]:
+    """Return a proposal and its passage's source in the working copy, or None for a deleted passage.
+
+    For an insertion, the source is followed by whatever others have inserted there.
+    Raises `ValidationError` if the working copy cannot be parsed.
+    """
+    letter = get_proposal_letter(session, act, proposal_id=proposal_id)
+    row = session.get_one(Proposal, proposal_id)
+    _change, published, working = _load_texts(session, act, letter, row)
+    (view,) = build_proposal_views(
+        session, act, letter, service.load_revision(session, row.revision_id), [row]
+    )
+    return view, make_conflict(session, row, published, working).now
+
+
+def find_changed_list(session: Session, act: Actor, *, proposal_id: str) -> tuple[str, str] | None:
+    """Return the list and lead-in around a proposal as published and as they are now, if they conflict."""
+    letter = get_proposal_letter(session, act, proposal_id=proposal_id)
+    row = session.get_one(Proposal, proposal_id)
+    change, published, working = _load_texts(session, act, letter, row)
+    if row.state is not ProposalState.open or (place := locate_passage(change, published, working)) is None:
+        return None
+    then, now = get_list_sources(published, change.place), get_list_sources(working, place)
+    # An edit to the very passage that the proposal changes is an ordinary conflict.
+    own = (None, None) if change.kind is ChangeKind.insert else (change.place, place)
+    if [then[at] for at in then if at != own[0]] == [now[at] for at in now if at != own[1]]:
+        return None
+    with suppress(EditConflict):
+        if rebase_proposals(session, [row], published, working):
+            return None
+    return " ¶ ".join(then.values()), " ¶ ".join(now.values())
+
+
+def accept_proposal(session: Session, act: Actor, *, proposal_id: str, instead_of: str | None = None) -> None:
+    """Apply the proposal to the working copy, at the passage's current location.
+
+    To delete a paragraph that has been edited since, or to insert where someone else has, *instead_of* must
+    be the source that `get_proposal_with_passage` returns. One half of a split or join is accepted together
+    with the other.
+
+    Raises `PassageChanged` if the affected sentence was edited, `Conflict` if the proposal is already
+    decided, is held for counsel or cannot be applied with its other half, and `ValidationError` if the
+    working copy cannot be parsed.
+    """
+    require_permission(act, Permission.proposal_decide)
+    row, letter = _lock_open_proposal(session, act, proposal_id)
+    if not _accept_applicable(session, act, letter, [row]):
+        change, published, working = _load_texts(session, act, letter, row)
+        if list_transfers(session, [row], published):
+            raise Conflict(
+                msg(
+                    "This proposal is part of splitting or joining paragraphs, and the parts cannot be "
+                    "applied together. Reject them and edit the draft directly."
+                )
+            )
+        place, conflict = (
+            locate_passage(change, published, working),
+            make_conflict(session, row, published, working),
+        )
+        if (
+            change.kind not in {ChangeKind.remove, ChangeKind.insert}
+            or place is None
+            or conflict.now != instead_of
+        ):
+            raise conflict
+        text = apply_changes(
+            working, [keep_proposed_order(session, row, replace(change, place=place), working)]
+        )
+        _save_working_text(session, act, letter, row.language, text)
+        record_decision(session, act, row, ProposalState.accepted, "", accepted_text=conflict.wanted)
+    _notify_decision(session, act, row, letter)
+
+
+def accept_file_proposals(session: Session, act: Actor, *, proposal_id: str) -> int:
+    """Accept the open proposals that were uploaded together with this one, and email their author once.
+
+    Return the number that stay open, because they are held for counsel or conflict with other edits.
+    """
+    require_permission(act, Permission.proposal_decide)
+    first, letter = lock_contribution(session, act, Proposal, proposal_id)
+    service.require_not_abandoned(letter)
+    rows = list_file_proposals(session, first, ProposalState.open)
+    held = load_uncleared_holds(session, [row.id for row in rows])
+    accepted: list[Proposal] = []
+    for language in letter.languages:
+        if ready := [row for row in rows if row.language == language and row.id not in held]:
+            accepted += _accept_applicable(session, act, letter, ready)
+    if accepted:
+        _notify_decision(session, act, accepted[0], letter, count=len(accepted))
+    return len(rows) - len(accepted)
+
+
+def _accept_applicable(
+    session: Session, act: Actor, letter: LetterView, rows: Sequence[Proposal]
+) -> list[Proposal]:
+    """Accept and return those of *rows* that still apply, and the other halves of their splits and joins.
+
+    All must be from one file and for one language.
+    """
+    groups = list_transfers(session, rows, _load_texts(session, act, letter, rows[0])[1])
+    separate = [row for row in rows if not any(row in group for group in groups)]
+    accepted = _accept_separate(session, act, letter, separate) if separate else []
+    accepted += [row for group in groups for row in _accept_transfer(session, act, letter, group)]
+    # A file that is uploaded again repeats its accepted changes, and each would conflict with itself.
+    applied = session.scalars(
+        sa.select(Proposal.change).filter_by(
+            revision_id=rows[0].revision_id, language=rows[0].language, state=ProposalState.accepted
+        )
+    ).all()
+    for row in rows:
+        if row not in accepted and row.change in applied:
+            record_decision(session, act, row, ProposalState.accepted, "")
+            accepted.append(row)
+    rest = [row for row in rows if row not in accepted]  # These may have been held back by a repeated change.
+    return accepted + (_accept_applicable(session, act, letter, rest) if accepted and rest else [])
+
+
+def _accept_transfer(
+    session: Session, act: Actor, letter: LetterView, rows: list[Proposal]
+) -> list[Proposal]:
+    """Accept and return all *rows* of a split or join, or none. The text keeps its current wording."""
+    _change, published, working = _load_texts(session, act, letter, rows[0])
+    changes = {
+        row: change_from_json(row.change)
+        for row in list_file_proposals(session, rows[0], ProposalState.accepted, ProposalState.open)
+        if row in rows or (row.language, row.state) == (rows[0].language, ProposalState.accepted)
+    }
+    texts = (
+        apply_changes(published, [changes[row] for row in changes if row not in rows]),
+        working,
+        apply_changes(published, list(changes.values())),
+    )
+    sources = (plain_text.remove_ids(plain_text.text_to_source(text, rows[0].language)) for text in texts)
+    if (merged := merge.merge_texts(*sources, by_word=True)).touching or load_uncleared_holds(
+        session, [row.id for row in rows]
+    ):
+        return []
+    _save_working_text(session, act, letter, rows[0].language, merged.text)
+    for row in rows:
+        accepted_text = get_source_after_change(published, changes[row])
+        record_decision(session, act, row, ProposalState.accepted, "", accepted_text=accepted_text)
+    return rows
+
+
+def _accept_separate(
+    session: Session, act: Actor, letter: LetterView, rows: Sequence[Proposal]
+) -> list[Proposal]:
+    """Accept and return those of *rows* that still apply. None may be part of a split or join.
+
+    They are applied in one step, because one may rewrite or delete the paragraph that locates another.
+    """
+    _change, published, working = _load_texts(session, act, letter, rows[0])
+    try:
+        changes = rebase_proposals(session, rows, published, working)
+        # The rewordings of one passage share a change.
+        distinct = {c if c.kind is ChangeKind.reword else row: c for row, c in changes.items()}
+        text = apply_changes(working, list(distinct.values()))
+    except EditConflict:
+        return []
+    if not changes:
+        return []
+    _save_working_text(session, act, letter, rows[0].language, text)
+    for row, change in changes.items():
+        accepted_text = get_source_after_change(working, change)
+        record_decision(session, act, row, ProposalState.accepted, "", accepted_text=accepted_text)
+    return list(changes)
+
+
+def adapt_proposal(
+    session: Session,
+    act: Actor,
+    *,
+    proposal_id: str,
+    text: str,
+    instead_of: str,
+    reason: str = "",
+    shown_list: str | None = None,
+) -> None:
+    """Accept a proposal with different wording, writing *text* to the working copy instead.
+
+    *instead_of* is the passage as it was shown to the user. Raises `PassageChanged` if it has changed since,
+    or if `find_changed_list` now finds another list than *shown_list*, which is "" if none was shown.
+    """
+    require_permission(act, Permission.proposal_decide)
+    row, letter = _lock_open_proposal(session, act, proposal_id)
+    change, published, working = _load_texts(session, act, letter, row)
+    place = locate_passage(change, published, working)
+    source = None if place is None else get_passage_source(working, place)
+    if (
+        change.kind not in {ChangeKind.reword, ChangeKind.insert}
+        or len(change.blocks) > 1
+        or list_transfers(session, [row], published)
+    ):
+        raise Conflict(msg("This proposal cannot be edited. Accept it as it is or reject it."))
+    conflict = make_conflict(session, row, published, working)
+    if place is None or source is None or conflict.now != instead_of:
+        raise conflict
+    changed_list = find_changed_list(session, act, proposal_id=proposal_id)
+    if changed_list and shown_list not in {None, changed_list[1]}:
+        raise conflict
+    if change.kind is ChangeKind.reword:
+        adapted = replace(make_rewording(place, source, text.strip()), deadline=change.deadline)
+    else:
+        adapted = make_insertion(place, [replace(change.new_blocks[0], text=text.strip())])
+        adapted = keep_proposed_order(session, row, adapted, working)
+    validate_change(working, adapted)
+    _save_working_text(session, act, letter, row.language, apply_changes(working, [adapted]))
+    reason = clean_comment_text(reason, "reason", may_be_empty=True)
+    is_as_proposed = text.strip() == conflict.wanted or (
+        _list_word_edits(source, text) == _list_word_edits(conflict.then, conflict.wanted)
+    )
+    state = ProposalState.accepted if is_as_proposed else ProposalState.adapted
+    record_decision(session, act, row, state, reason, accepted_text=text.strip())
+    # The rest of the working copy may have other companies' changes, which are not published yet.
+    pieces = diff_text(to_plain_text(source) if change.kind is ChangeKind.reword else "", to_plain_text(text))
+    added = " … ".join(piece.text.strip() for piece in pieces if piece.change is DiffKind.added)
+    _notify_decision(session, act, row, letter, added=quote_for_email(session, letter, added))
+
+
+def _list_word_edits(old: str, new: str) -> list[tuple[DiffKind, str]]:
+    pieces = diff_text(old, new.strip())
+    return [(piece.change, piece.text.strip()) for piece in pieces if piece.change is not DiffKind.same]
+
+
+def decline_proposal(session: Session, act: Actor, *, proposal_id: str, reason: str) -> None:
+    """Decline the proposal and notify its author of the reason."""
+    require_permission(act, Permission.proposal_decide)
+    row, letter = _lock_open_proposal(session, act, proposal_id, allow_held=True)
+    record_decision(session, act, row, ProposalState.declined, clean_comment_text(reason, "reason"))
+    _notify_decision(session, act, row, letter)
+
+
+def _lock_open_proposal(
+    session: Session, act: Actor, proposal_id: str, *, allow_held: bool = False
+) -> tuple[Proposal, LetterView]:
+    """Lock an open proposal and its letter, so that the second of two concurrent decisions fails."""
+    row, letter = lock_contribution(session, act, Proposal, proposal_id)
+    service.require_not_abandoned(letter)
+    transition(PROPOSAL_TRANSITIONS, row.state, ProposalState.accepted, msg("The proposal"))
+    if not allow_held and row.id in load_uncleared_holds(session, [row.id]):
+        raise Conflict(msg("This wording must be cleared for use before you can accept it."))
+    return row, letter
+
+
+def _notify_decision(
+    session: Session, act: Actor, row: Proposal, letter: LetterView, *, count: int = 1, added: str = ""
+) -> None:
+    for field, text in (("reason", row.answer), ("text", added)):
+        require_shareable(session, letter.campaign_id, field, text, find_only_reader(session, row), act=act)
+    published = get_language_text(service.load_revision(session, row.revision_id).document, row.language)
+    wording = to_plain_text(get_source_after_change(published, change_from_json(row.change)))
+    proposed = quote_for_email(session, letter, wording) if count == 1 else ""
+    context = {
+        "outcome": row.state.value,
+        "reason": row.answer,
+        "count": count,
+        "proposed": proposed,
+        "added": added,
+    }
+    notify_author(
+        session, act, row, template="drafting/decided", about=row.id, letter=letter, context=context
+    )
+
+
+def _load_texts(
+    session: Session, act: Actor, letter: LetterView, row: Proposal
+) -> tuple[TextChange, ParsedText, ParsedText]:
+    """Return the change, the published text that it refers to, and the parsed working copy."""
+    published = get_language_text(service.load_revision(session, row.revision_id).document, row.language)
+    copy = working_copy.get_working_copy(session, act, letter_id=letter.id)
+    if letter.pdf_file:
+        raise Conflict(NOT_EDITABLE)
+    if row.language not in copy:
+        raise Conflict(msg("The letter is not available in this language."))
+    return change_from_json(row.change), published, plain_text.parse_source(copy[row.language].text)
+
+
+def _save_working_text(
+    session: Session, act: Actor, letter: LetterView, language: str, text: ParsedText | str
+) -> None:
+    """Save one language of the working copy. Concurrent editors get an edit conflict on their next save."""
+    copy = working_copy.get_working_copy(session, act, letter_id=letter.id)
+    working_copy.save_texts(
+        session,
+        act,
+        letter_id=letter.id,
+        texts={language: text if isinstance(text, str) else plain_text.text_to_source(text, language)},
+        versions={language: copy[language].version},
+    )

@@ -1,0 +1,170 @@
+"""Work out where and how proposals apply to a working copy that has changed since they were made."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import date
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.core.errors import Conflict
+from portal.core.i18n.messages import msg
+from portal.drafting.discussion.proposal_queries import (
+    change_from_json,
+    get_source_after_change,
+)
+from portal.drafting.models import Proposal, ProposalState
+from portal.drafting.text.alignment import PassageLocation, guess_rewritten_block, track_passage
+from portal.drafting.text.edits import (
+    ChangeKind,
+    TextChange,
+    get_block,
+    get_passage_source,
+    group_transfers,
+    list_rival_insertions,
+    rebase_change,
+    rebase_rewordings,
+    shares_list_sentence,
+    skip_blocks,
+)
+from portal.drafting.text.plain_text import ParsedText
+
+
+class PassageChanged(Conflict):
+    """The passage has been edited since the proposal was made, so nothing was changed.
+
+    ``then`` is the original wording, ``now`` the wording in the working copy (None if deleted), and
+    ``wanted`` the proposed wording. ``deadline`` is a demand's deadline in the working copy.
+    """
+
+    def __init__(self, then: str, now: str | None, wanted: str, deadline: date | None = None) -> None:
+        super().__init__(
+            msg(
+                "The proposal was not applied because the paragraph has changed. Select “Accept with "
+                "changes” or reject the proposal."
+            )
+        )
+        self.then, self.now, self.wanted, self.deadline = then, now, wanted, deadline
+
+
+def list_file_proposals(session: Session, row: Proposal, *states: ProposalState) -> Sequence[Proposal]:
+    """Return the proposals in one of *states* that were made together with *row*, in order."""
+    query = sa.select(Proposal).filter_by(
+        revision_id=row.revision_id, member_id=row.member_id, written_at=row.written_at, source=row.source
+    )
+    return session.scalars(query.where(Proposal.state.in_(states)).order_by(Proposal.id)).all()
+
+
+def list_transfers(session: Session, rows: Sequence[Proposal], published: ParsedText) -> list[list[Proposal]]:
+    """Return the open proposals of each split or join that one of a file's *rows* is part of."""
+    file = [
+        row
+        for row in list_file_proposals(session, rows[0], ProposalState.open)
+        if row.language == rows[0].language
+    ]
+    groups = group_transfers([change_from_json(row.change) for row in file], published)
+    return [
+        [file[n] for n in group]
+        for group in sorted(map(sorted, groups))
+        if any(file[n] in rows for n in group)
+    ]
+
+
+def rebase_proposals(
+    session: Session, rows: Sequence[Proposal], published: ParsedText, working: ParsedText
+) -> dict[Proposal, TextChange]:
+    """Return the change to *working* for each of a file's proposals that needs no further decision.
+
+    A passage's rewordings apply together or not at all, because half of them may be nobody's sentence.
+    So do the changes to a list and to the sentence that leads into it.
+    """
+    earlier = list_file_proposals(session, rows[0], ProposalState.accepted)
+    accepted = [change_from_json(row.change) for row in earlier if row.language == rows[0].language]
+    rewordings: dict[PassageLocation, dict[Proposal, TextChange]] = {}
+    changes = {}
+    for row in rows:
+        change = change_from_json(row.change)
+        if change.kind is ChangeKind.reword:
+            rewordings.setdefault(change.place, {})[row] = change
+        elif (rebased := rebase_change(change, published, working, accepted)) and not _list_rivals(
+            session, row, rebased, published, working
+        ):
+            changes[row] = keep_proposed_order(session, row, rebased, working)
+    for group in rewordings.values():
+        if rebased := rebase_rewordings(list(group.values()), accepted, published, working):
+            changes |= dict.fromkeys(group, rebased)
+    left_open = [change_from_json(row.change) for row in rows if row not in changes]
+    return {
+        row: changes[row]
+        for row in rows
+        if row in changes
+        and not (left_open and shares_list_sentence(change_from_json(row.change), left_open, published))
+    }
+
+
+def _list_rivals(
+    session: Session, row: Proposal, change: TextChange, published: ParsedText, working: ParsedText
+) -> list[str]:
+    """Return what was inserted where the rebased *change* would insert, other than by the same file."""
+    rivals = list_rival_insertions(change, published, working) if change.kind is ChangeKind.insert else []
+    own = list_file_proposals(session, row, ProposalState.accepted, ProposalState.adapted) if rivals else ()
+    sources = {proposal.taken for proposal in own}
+    sources |= {
+        block.text.strip() for proposal in own for block in change_from_json(proposal.change).new_blocks
+    }
+    return [source for source in rivals if source not in sources]
+
+
+def keep_proposed_order(
+    session: Session, row: Proposal, change: TextChange, working: ParsedText
+) -> TextChange:
+    """Put a new or moved block after those that were proposed earlier for the same position and accepted.
+
+    Consecutive paragraphs therefore keep their order, whichever is accepted first.
+    """
+    if change.kind not in {ChangeKind.insert, ChangeKind.move}:
+        return change
+    original = change_from_json(row.change)
+    accepted_query = sa.select(Proposal).where(
+        Proposal.revision_id == row.revision_id,
+        Proposal.language == row.language,
+        Proposal.id < row.id,
+        Proposal.state.in_((ProposalState.accepted, ProposalState.adapted)),
+    )
+    # A file that is uploaded again decides which of its earlier paragraphs come after a new one.
+    later = [
+        own.change for own in list_file_proposals(session, row, ProposalState.accepted) if own.id > row.id
+    ]
+    sources: list[str] = []
+    for proposal in session.scalars(accepted_query):
+        earlier = change_from_json(proposal.change)
+        is_placed = earlier.kind in {ChangeKind.insert, ChangeKind.move} and proposal.change not in later
+        if is_placed and (earlier.behind or earlier.place) == (original.behind or original.place):
+            sources += [proposal.taken or "", *(block.text for block in earlier.blocks)]
+    position = skip_blocks(working, change.behind or change.place, sources)
+    return replace(change, behind=position) if change.behind else replace(change, place=position)
+
+
+def make_conflict(
+    session: Session, row: Proposal, published: ParsedText, working: ParsedText
+) -> PassageChanged:
+    """Return the error that shows the passage as it was, as it is and as proposed."""
+    change = change_from_json(row.change)
+    then, wanted = (
+        get_passage_source(published, change.place) or "",
+        get_source_after_change(published, change),
+    )
+    place = locate_passage(change, published, working)
+    if place is None or (source := get_passage_source(working, place)) is None:
+        return PassageChanged(then, None, wanted)
+    rivals = _list_rivals(session, row, replace(change, place=place), published, working)
+    block = get_block(working, place)
+    return PassageChanged(then, " ¶ ".join([source, *rivals]), wanted, block.deadline if block else None)
+
+
+def locate_passage(change: TextChange, published: ParsedText, working: ParsedText) -> PassageLocation | None:
+    """Return the passage of the working copy to show to staff, even if it has been rewritten entirely."""
+    texts = published.sections, working.sections
+    return track_passage(change.place, texts) or guess_rewritten_block(change.place, *texts)
