@@ -27,6 +27,7 @@ from portal.drafting.text.lists import format_label
 from portal.drafting.text.quantities import extract_quantities
 from portal.lib import readings
 from portal.signoffs.corrections import punctuation
+from portal.signoffs.corrections.misspellings import is_misspelling
 
 
 class ChangeCategory(StrEnum):
@@ -210,10 +211,14 @@ def _compare_passage(passage: _Passage, names: Collection[str]) -> Iterator[Flag
     where = (passage.language, passage.section_id, passage.block_id)
     renamed = _count_names(passage.before, names) != _count_names(passage.after, names)
     reported: set[ChangeCategory] = set()
+    respelled = passage.before
     for before, after in _diff_words(
         _tokenize(passage.before, passage.language), _tokenize(passage.after, passage.language)
     ):
         category = _classify_run(before, after, passage.language)
+        if category in BLOCKING_CATEGORIES and _fixes_misspelling(before, after, passage.language):
+            category = ChangeCategory.wording
+            respelled = re.sub(rf"\b{re.escape(before[0].text)}\b", after[0].text, respelled, count=1)
         refused = (
             category in BLOCKING_CATEGORIES
             or passage.kind == "demand"
@@ -225,9 +230,10 @@ def _compare_passage(passage: _Passage, names: Collection[str]) -> Iterator[Flag
         yield FlaggedChange(*where, category, refused, _join_words(before), _join_words(after))
     texts = passage.before, passage.after
     # Catch changes that a word comparison misses, such as 1.5 to 15 or a name split in two.
-    if ChangeCategory.figure not in reported and _extract_figures(passage) != _extract_figures(
-        passage, after=True
-    ):
+    old_figures, new_figures = (
+        _extract_figures(text, passage.language) for text in (respelled, passage.after)
+    )
+    if ChangeCategory.figure not in reported and old_figures != new_figures:
         yield FlaggedChange(*where, ChangeCategory.figure, True, *texts)
     elif not reported and (renamed or passage.kind == "demand"):
         yield FlaggedChange(*where, ChangeCategory.name if renamed else ChangeCategory.demand, False, *texts)
@@ -292,6 +298,11 @@ def _classify_run(before: Sequence[_Word], after: Sequence[_Word], language: str
         categories.add(ChangeCategory.negation)
     by_severity = (ChangeCategory.figure, ChangeCategory.negation, ChangeCategory.force, ChangeCategory.name)
     return next((category for category in by_severity if category in categories), ChangeCategory.wording)
+
+
+def _fixes_misspelling(before: Sequence[_Word], after: Sequence[_Word], language: str) -> bool:
+    is_one_english_word = language.partition("-")[0] == "en" and len(before) == len(after) == 1
+    return is_one_english_word and is_misspelling(before[0].text, after[0].text)
 
 
 def _is_negated_by_affix(before: Sequence[_Word], after: Sequence[_Word]) -> bool:
@@ -385,11 +396,11 @@ _NUMBER: Final = re.compile(
 """Matches a number's sign, if any, and its digits. The dash in "5-10" or "COVID-19" is not a sign."""
 
 
-def _extract_figures(passage: _Passage, *, after: bool = False) -> tuple[Any, ...]:
-    """Return the passage's signed numbers as written and the quantities parsed from them."""
-    text = unicodedata.normalize("NFKC", passage.after if after else passage.before)
+def _extract_figures(text: str, language: str) -> tuple[Any, ...]:
+    """Return the text's signed numbers as written and the quantities parsed from them."""
+    text = unicodedata.normalize("NFKC", text)
     numbers = [(sign if sign == "±" else bool(sign), digits) for sign, digits in _NUMBER.findall(text)]
-    return numbers, [figure.key for figure in extract_quantities(text, passage.language)]
+    return numbers, [figure.key for figure in extract_quantities(text, language)]
 
 
 def _count_names(text: str, names: Iterable[str]) -> Counter[str]:

@@ -85,7 +85,6 @@ def test_typo_fixes_are_not_flagged(language, old, new):
         ("en", "with permission", "without permission", "negation!"),
         ("en", "a lawful use", "an unlawful use", "negation!"),
         ("en", "It isn't so.", "It is so.", "negation!"),
-        ("en", "they do nott agree", "they do not agree", "negation!"),  # or was it "now"?
         ("en", "not able", "notable", "negation!"),
         ("en", "You must stop.", "You may stop.", "force!"),
         ("en", "all works", "works", "force!"),
@@ -162,6 +161,44 @@ def test_punctuation_finding_quotes_short_excerpt_around_mark():
     text = "We have seen it. " + "You may see this film again and again " * 9 + "but not now, sirs. Farewell."
     (change,) = find_flagged_changes(make_letter(text), make_letter(text.replace("now,", "now")))
     assert (change.before, change.after) == ("again but not now, sirs.", "again but not now sirs.")
+
+
+@pytest.mark.parametrize(
+    ("sentence", "typo", "word"),
+    [
+        ("Films {} books were copied, and sold.", "adn", "and"),
+        ("{} so we write.", "Adn", "And"),
+        ("You {} reply.", "shoud", "should"),
+        ("Reply {} 14 days.", "whithin", "within"),
+        ("Reply within thirty {}.", "dyas", "days"),
+        ("It was used {} permission.", "withuot", "without"),
+        ("We {} agree.", "dont", "don't"),
+        ("We wrote on 5 {} 2027.", "Febuary", "February"),
+        ("A letter {} us.", "form", "from"),
+        ("Fill in the {}.", "from", "form"),
+        ("It is larger {} ours.", "then", "than"),
+    ],
+)
+def test_misspelt_protected_word_can_be_confirmed_as_typo(sentence, typo, word):
+    assert classify("en", sentence.format(typo), sentence.format(word)) == ["wording"]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "expected"),
+    [
+        ("We do now agree.", "We do not agree.", "negation!"),
+        ("It is bot data.", "It is not data.", "negation!"),
+        ("We do not agree.", "We do nott agree.", "negation!"),
+        ("We wrote in Jane.", "We wrote in June.", "figure!"),
+        ("You shld reply.", "You should reply.", "force!"),
+        ("You could reply.", "You would reply.", "force!"),
+        ("Pay 1ten euros.", "Pay ten euros.", "figure!"),
+        ("We wrote on 5 Febuary 2027.", "We wrote on 6 February 2027.", "figure!"),
+        ("In Febuary it was -5 percent.", "In February it was 5 percent.", "figure!"),
+    ],
+)
+def test_other_change_to_protected_word_is_rejected(old, new, expected):
+    assert expected in classify("en", old, new)
 
 
 def test_wording_and_punctuation_changes_in_one_passage_are_both_flagged():
