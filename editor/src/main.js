@@ -104,7 +104,7 @@ for (const form of document.forms) {
   const reportChange = form.hasAttribute("data-autosave") ? startAutosave(form) : undefined;
   for (const area of form.querySelectorAll("textarea")) {
     if (area.dataset.document) replaceTextArea(area, reportChange);
-    else area.addEventListener("input", () => reportChange?.(area.name, area.value));
+    else if (area.matches(".text")) area.addEventListener("input", () => reportChange?.(area.name, area.value));
   }
 }
 if (!document.querySelector("textarea.text:not([hidden])")) {

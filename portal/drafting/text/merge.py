@@ -14,8 +14,9 @@ from difflib import SequenceMatcher
 from itertools import count
 from typing import Final
 
-from portal.drafting.text.diff import DiffKind, diff_text
+from portal.drafting.text.diff import DiffKind, DiffPiece, diff_text
 from portal.drafting.text.document import Block, BlockKind
+from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.lead_ins import count_list_sentences, group_lists
 from portal.drafting.text.plain_text import SourceParser
 from portal.drafting.text.redline import RedlineRow
@@ -141,10 +142,26 @@ def list_changed_passages(old: str, new: str) -> tuple[RedlineRow, ...]:
             "",
             "paragraph",
             DiffKind.changed,
-            diff_text(_describe(before[edit.start : edit.end], " "), _describe(edit.new, " ")),
+            diff_sources("".join(before[edit.start : edit.end]), "".join(edit.new)),
         )
         for edit in find_edits(before, _split_normalized(new), 0, min_similarity=0)
     )
+
+
+def diff_sources(old: str, new: str) -> Sequence[DiffPiece]:
+    """Diff the words of two sources. Their markup is shown only if nothing else differs, as for a link."""
+    texts = remove_markup(old, " "), remove_markup(new, " ")
+    return diff_text(*texts) if texts[0] != texts[1] else diff_text(_describe([old]), _describe([new]))
+
+
+def remove_markup(source: str, separator: str = "\n\n") -> str:
+    """Return the words of a source in the editing format, with footnotes in parentheses."""
+    texts = []
+    for passage in _split_normalized(source):
+        parser = SourceParser(_describe([passage]))
+        words = (to_plain_text(entry.text, notes=True) for entry in parser.entries)
+        texts.append(parser.subject or " ".join(words))
+    return separator.join(text for text in texts if text.strip(" :-"))  # A table's rule has no words.
 
 
 def _split_normalized(text: str) -> list[str]:
@@ -168,5 +185,5 @@ def _join_renumbered(parts: Sequence[str]) -> str:
     )
 
 
-def _describe(parts: Sequence[str], separator: str = "\n\n") -> str:
-    return separator.join(part.strip().removeprefix(_DEMAND) for part in parts)
+def _describe(parts: Sequence[str]) -> str:
+    return "\n\n".join(part.strip().removeprefix(_DEMAND) for part in parts)

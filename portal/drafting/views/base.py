@@ -16,13 +16,11 @@ from portal.drafting.text.document import section_from_json
 from portal.drafting.text.inline import parse_inline, to_plain_text
 from portal.drafting.text.lists import format_label
 from portal.drafting.text.numbering import number_text
-from portal.drafting.text.plain_text import remove_ids
 
 bp = Blueprint("drafting", __name__)
 # These are used by every page that shows a letter's text.
 bp.add_app_template_filter(parse_inline, "runs")
 bp.add_app_template_filter(to_plain_text, "plain_text")
-bp.add_app_template_filter(remove_ids, "remove_ids")
 bp.add_app_template_filter(nest_blocks, "nest_blocks")
 bp.add_app_template_filter(section_from_json, "as_section")
 bp.add_app_template_filter(split_at_coalition, "split_at_coalition")

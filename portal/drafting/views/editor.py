@@ -33,7 +33,6 @@ from portal.drafting.prosemirror import sections_to_json
 from portal.drafting.service import LetterView
 from portal.drafting.text import merge, plain_text
 from portal.drafting.text.blocks import build_sections, list_entries
-from portal.drafting.text.diff import diff_text
 from portal.drafting.text.document import Block, BlockKind, BodyImage
 from portal.drafting.text.edits import get_passage_source
 from portal.drafting.text.inline import escape_inline, to_plain_text
@@ -106,7 +105,7 @@ def _edit_text(
     copy = db.read(working_copy.get_working_copy, act, letter_id=view.id)
     context |= {"copy": copy, "other_editors": other_editors, "is_autosave": is_autosave_request()}
     context["conflicts"] = {
-        code: [diff_text(*pair) for pair in result.touching]
+        code: [merge.diff_sources(*pair) for pair in result.touching]
         for code, result in context.get("merged", {}).items()
     }
     choices = list_language_choices(view.languages)
@@ -125,17 +124,20 @@ def _require_same_languages(view: LetterView) -> None:
 
 def _continue_after_save(act: Actor, view: LetterView, form: Any) -> ResponseReturnValue:
     """Perform the submit button's action, after the form has been saved."""
+    _save_languages(act, view, form)
     if "continue" in request.form:
         return redirect(get_continue_url(view), 303)
-    if "languages" in request.form:
-        _save_languages(act, view, form)
     return flash_and_redirect(msg("Draft saved."), "drafting.edit", letter_id=view.id)
 
 
 def _save_languages(act: Actor, view: LetterView, form: Any) -> None:
-    selections = [(request.form.get(f"language_{code}", code), code) for code in view.languages]
-    prevailing = request.form.get("prevails", view.prevails)
+    """Store any change to the languages, whichever button saved the form."""
+    kept = [code for code in view.languages if code != request.form.get("delete_language")]
+    selections = [(request.form.get(f"language_{code}") or code, code) for code in kept]
+    prevailing = request.form.get("prevails") or view.prevails
     pairs = [pair for pair in (*selections, (request.form.get("translation", ""), view.prevails)) if pair[0]]
+    if pairs == [(code, code) for code in view.languages] and prevailing == view.prevails:
+        return
     if len(dict(pairs)) != len(pairs):
         raise ValidationError([FieldError("languages", msg("Select each language only once."))])
     db.run(
@@ -143,9 +145,7 @@ def _save_languages(act: Actor, view: LetterView, form: Any) -> None:
         act,
         letter_id=view.id,
         sources=dict(pairs),
-        prevails=next(
-            (new for new, old in selections if new and old == prevailing), pairs[0][0] if pairs else ""
-        ),
+        prevails=next((new for new, old in selections if old == prevailing), pairs[0][0] if pairs else ""),
         versions={code: form[f"version_{code}"].data for code in view.languages},
     )
     if code := request.form.get("translation"):
@@ -277,6 +277,7 @@ def _try_save(act: Actor, view: LetterView, form: Any) -> dict[str, Any]:
         base_text = form[f"began_{error.language}"].data
         return {
             "clash": error,
+            "their_text": merge.remove_markup(error.theirs.text),
             "theirs": merge.list_changed_passages(
                 plain_text.remove_ids(base_text), plain_text.remove_ids(error.theirs.text)
             )

@@ -247,7 +247,34 @@ def test_translation_does_not_inherit_the_label_of_the_subject(app, scenario, st
     url = f"{draft.path}/edit"
     form = get_form_fields(draft.staff.get(url).text)
     form["text_en"] = form["text_en"].replace("# Fees {.plain}", f"# Fees {{.{style}}}")
-    assert draft.staff.post(url, data=form | {"languages": "yes", "translation": "ja"}).status_code == 303
+    assert draft.staff.post(url, data=form | {"translation": "ja"}).status_code == 303
     document = db.read(working_copy.parse_working_copy, scenario.staff, letter_id=draft.id)
     assert document.subject == {"en": "Fees", "ja": "Fees"}
     assert document.subject_style == {"en": style, **inherited}
+
+
+@pytest.mark.parametrize("button", [{}, {"replace": "en:0"}])
+def test_conflict_is_shown_without_markup_and_is_not_autosaved(app, scenario, button):
+    draft = SharedDraft(app, scenario).start("We **ask** [you](https://www.example) to stop.")
+    url = f"{draft.path}/edit"
+    form = get_form_fields(draft.staff.get(url).text)
+    theirs, mine = (
+        form["text_en"].replace("stop", word).replace("Fees", word.title()) for word in ("pay", "reply")
+    )
+    draft.staff.post(url, data=form | {"text_en": theirs})
+    conflict = draft.staff.post(url, data=form | {"text_en": mine} | button)
+    banner = text_of(page(conflict.text).find(".//main//*[@role='alert']"))
+    assert "We ask you to pay." in banner.replace(" .", ".")
+    assert not set(banner) & set("*[{#")
+    shown_again = draft.staff.post(url, data=get_form_fields(conflict.text) | {"preview": "yes"})
+    assert "data-autosave" not in conflict.text + shown_again.text
+
+
+def test_language_change_is_stored_by_any_save_but_deletion_needs_its_button(app, scenario):
+    staff, url = client_of(app, scenario.staff), f"/drafts/{scenario.letter_id}/edit"
+    staff.post(url, data=get_form_fields(staff.get(url).text) | {"language_ja": "", "translation": "fr"})
+    assert set(get_saved_texts(scenario)) == {"en", "ja", "fr"}
+    editor = staff.get(url).text
+    assert "The whole text in Japanese will be deleted from the draft." in editor
+    staff.post(url, data=get_form_fields(editor) | {"delete_language": "ja"})
+    assert set(get_saved_texts(scenario)) == {"en", "fr"}

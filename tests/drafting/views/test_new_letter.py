@@ -157,7 +157,7 @@ def test_editor_error_message_quotes_the_passage(staff, scenario):
 
 @pytest.mark.integration
 def test_translation_can_differ_in_structure_and_be_removed(staff, scenario, imported_revision):
-    edit(staff, scenario, languages="yes", translation="ja")
+    edit(staff, scenario, translation="ja")
     assert read_texts(scenario)["ja"] == read_texts(scenario)["en"]
     edit(staff, scenario, text_ja="# 港湾使用料\n\n延期をお願いいたします。")
     revision = scenario.publish()
@@ -167,8 +167,8 @@ def test_translation_can_differ_in_structure_and_be_removed(staff, scenario, imp
     target = {"language": "ja", "place": (section_id, block_id), "audience": Audience.staff}
     db.run(comments.add_comment, scenario.staff, revision_id=revision.id, quote="", text="Good.", **target)
     stale_form = get_form_fields(staff.get(f"/drafts/{scenario.letter_id}/edit").text)
-    assert edit(staff, scenario, languages="yes", language_ja="en").status_code == 422
-    edit(staff, scenario, languages="yes", language_ja="", language_en="nl")
+    assert edit(staff, scenario, language_ja="en").status_code == 422
+    edit(staff, scenario, delete_language="ja", language_en="nl")
     assert staff.post(f"/drafts/{scenario.letter_id}/edit", data=stale_form).status_code == 409
     latest = scenario.publish()
     assert (latest.document.languages, latest.document.prevails) == (("nl",), "nl")
