@@ -46,6 +46,7 @@ from portal.signoffs.service import APPROVALS, Decision
 from portal.web.components.table_view import TableListing
 from portal.web.components.tables import TablePage, get_page_bounds
 from portal.works import service as works
+from portal.works.lists.service import list_waiting_member_ids
 from portal.works.submissions.latest import mark_reopened
 
 Contacts = Mapping[str, LastContact]
@@ -77,6 +78,7 @@ class CompanyRow:
     """Its latest answer was given in the portal, whether or not that still counts."""
     latest: signoffs.SignoffView | None = None
     """Its latest answer, whether or not that still counts."""
+    has_waiting_list: bool = False
 
     @property
     def answered_by_other(self) -> str:
@@ -126,8 +128,10 @@ def load_rows(
         works.get_latest_submissions_for(session, campaign.id, ids) if campaign.collects_works else {}
     )
     unsigned = {}
+    waiting: frozenset[str] = frozenset()
     if round_ and round_.leads_to_letter and round_.frozen_at is None:
         unsigned = find_unsigned_lists(session, round_, answers.values(), submissions)
+        waiting = list_waiting_member_ids(session, campaign.id) if campaign.collects_works else waiting
     submissions = mark_reopened(session, submissions)
     outdated = _find_outdated_answers(session, round_, page.rows, latest) if round_ else {}
     objectors = find_objectors(session, round_) if round_ and outdated else ()
@@ -142,12 +146,13 @@ def load_rows(
             answers.get(member_id),
             added_at.get(member_id),
             submissions.get(member_id),
-            member_id in unsigned,
+            unsigned.get(member_id) is not None,
             late_rounds.get(member_id),
             member_id in outdated and outdated[member_id][0] in APPROVALS and member_id not in objectors,
             member_id in former_ids,
             has_own_answer=member_id in latest and not latest[member_id].recorded,
             latest=latest.get(member_id),
+            has_waiting_list=member_id in waiting,
         )
         for member_id, line in zip(ids, page.rows, strict=True)
     )

@@ -125,6 +125,11 @@ class ListView:
         return self.state in {ListState.submitted, ListState.accepted}
 
     @property
+    def key(self) -> str:
+        """Identifies the list's contents together with any pending upload."""
+        return f"{self.version}:{self.upload.id if self.upload else ''}"
+
+    @property
     def open(self) -> bool:
         """Whether the list can be edited."""
         return self.is_opened or not self.is_submitted

@@ -116,7 +116,7 @@ def _move_invalid_rows(session: Session, row: WorksList, target: WorksList) -> N
     session.execute(
         sa.update(InvalidRow)
         .where(InvalidRow.list_id == row.id)
-        .values(list_id=target.id, number=InvalidRow.number + last)
+        .values(list_id=target.id, number=InvalidRow.number + last, position=None)
     )
 
 

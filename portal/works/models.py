@@ -177,6 +177,9 @@ class InvalidRow(Base):
         Json, comment="cell texts by field (portal.works.fields.columns.WorkField)"
     )
     problems: Mapped[Any] = mapped_column(Json, comment="list of [column, message]")
+    position: Mapped[int | None] = mapped_column(
+        comment="the row number reserved for it in the draft; null: it goes to the end"
+    )
 
 
 class MemberColumn(Base):
@@ -224,6 +227,9 @@ class UndoRecord(Base):
     kept_id: Mapped[str] = mapped_column(Id, comment="key of the removed rows in works_staged_row")
     added_from: Mapped[int | None] = mapped_column(
         comment="first row number that the change added; null: none"
+    )
+    added_to: Mapped[int | None] = mapped_column(
+        comment="last row number that the change added; null: the end of the list"
     )
     to_mend: Mapped[Any] = mapped_column(
         Json,

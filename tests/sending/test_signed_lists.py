@@ -36,7 +36,8 @@ def add_user(office, role, email=OMAR):
 
 def sign(app, address=JANE):
     page = Visitor(app, address).start_session()
-    page.press("Approve and sign", title="Counsel", works_titles="Blue Harbour")
+    boxes = {box.name: box.get("value") for box in page.page.xpath("//input[@name='without_list']")}
+    page.press("Approve and sign", title="Counsel", works_titles="Blue Harbour", **boxes)
     assert "Thank you" in page.text
     return page
 

@@ -63,6 +63,7 @@ from portal.signoffs.rounds.frame import (
 )
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.rounds.signed_names import get_current_line
+from portal.signoffs.schedule.list_summary import find_waiting_list
 from portal.signoffs.schedule.listing_limits import count_listed_works
 from portal.signoffs.schedule.marks import list_marked_titles
 from portal.works import service as works
@@ -98,6 +99,7 @@ class CompanyData:
     given_name: str = ""
     """The name to offer if the request named nobody."""
     featured: FeaturedSentence | None = None
+    waiting_list: works.ListView | None = None
 
 
 @dataclass(frozen=True)
@@ -293,6 +295,7 @@ def _load_company_data(
         ballot=ballot,
         submission=submission,
         has_submitted=has_submitted,
+        waiting_list=find_waiting_list(session, act, view),
         listed=tuple((works.LISTING_LABELS[listing], number) for listing, number in listed.items()),
         counts=counts,
         context=context,

@@ -17,6 +17,7 @@ from portal.signoffs.rounds.frame import has_schedule
 from portal.signoffs.rounds.queries import list_unissued_rounds
 from portal.signoffs.schedule.missing_titles import find_missing_titles
 from portal.works import service as works
+from portal.works.lists.service import list_waiting_member_ids
 from portal.works.submissions.latest import mark_reopened
 from portal.works.submissions.removal import is_covered
 
@@ -26,19 +27,22 @@ def find_unsigned_lists(
     view: RoundView,
     signoffs: Iterable[SignoffView],
     submissions: Mapping[str, works.SubmissionView] | None = None,
-) -> dict[str, works.SubmissionView]:
+) -> dict[str, works.SubmissionView | None]:
     """Return, by member id, the current submissions that differ from what these approvals cover.
 
     A list that its member reopened is included once the letter would lack a title. One that staff returned is
     not, because it cannot be signed, and works that staff removed need no new signature. Pass the members'
     latest *submissions* if they are already loaded. The caller checks access.
+
+    The value is None if the only change is a list that waits to be submitted (see `find_waiting_signers`).
     """
     signed = {signoff.member_id: signoff for signoff in signoffs if signoff.approves}
     if not signed or not has_schedule(view.frame):
         return {}
     if submissions is None:
         submissions = works.get_latest_submissions_for(session, view.campaign_id, signed)
-    unsigned = {}
+    waiting = find_waiting_signers(session, view, signed.values())
+    unsigned: dict[str, works.SubmissionView | None] = dict.fromkeys(waiting)
     for member_id, latest in mark_reopened(session, submissions).items():
         if member_id not in signed or latest.state is works.ListState.returned:
             continue
@@ -51,6 +55,17 @@ def find_unsigned_lists(
         if has_changed:
             unsigned[member_id] = submissions[member_id]
     return unsigned
+
+
+def find_waiting_signers(session: Session, view: RoundView, signoffs: Iterable[SignoffView]) -> list[str]:
+    """Return the members that agreed to a listing, but whose previewed file or first list is unsubmitted."""
+    return [
+        signoff.member_id
+        for signoff in signoffs
+        if signoff.consents
+        and signoff.consents.listing != "withheld"
+        and signoff.member_id in list_waiting_member_ids(session, view.campaign_id)
+    ]
 
 
 def awaits_titles(view: RoundView, answer: SignoffView | None) -> bool:
@@ -82,7 +97,7 @@ def report_unsigned_list(session: Session, act: Actor, *, campaign_id: str, memb
         if view.campaign_id != campaign_id:
             continue
         answers = tally.list_signoff_history(session, view.id, member_id)[-1:]
-        for submission in find_unsigned_lists(session, view, answers).values():
+        for submission in filter(None, find_unsigned_lists(session, view, answers).values()):
             # Staff record such titles next, and the company is told then.
             if not (submission.by_staff and view.accepts_answers(act.at) and awaits_titles(view, answers[0])):
                 notify_list_changed(session, act, view, member_id, about=submission.id)

@@ -7,12 +7,15 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.core.actor import Actor
+from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.signoffs.dto import RoundView
 from portal.signoffs.requests.models import SignatureRequest, is_for_case
 from portal.signoffs.rounds.frame import has_schedule
-from portal.works.service import SubmissionView, get_latest_submission
+from portal.works.lists.service import get_works_list, read_list
+from portal.works.service import ListView, SubmissionView, get_latest_submission
 from portal.works.submissions.summary import load_first_titles
 
 _MAX_TITLES: Final = 10
@@ -27,6 +30,16 @@ def find_signable_list(session: Session, view: RoundView, member_id: str) -> Sub
         if latest and latest.count and latest.state != "returned" and has_schedule(view.frame)
         else None
     )
+
+
+def find_waiting_list(session: Session, act: Actor, view: RoundView) -> ListView | None:
+    """Return the company's list, if it has a previewed file or invalid rows, which signing cannot submit."""
+    if act.is_supporter or not (has_schedule(view.frame) and view.accepts_answers(act.at)):
+        return None
+    row = read_list(session, view.campaign_id, act.member_id or "")
+    if not (row and (row.has_upload or row.invalid_rows) and act.may(Permission.works_upload)):
+        return None
+    return get_works_list(session, act, campaign_id=view.campaign_id, member_id=row.member_id)
 
 
 def summarize_list(session: Session, submission: SubmissionView) -> dict[str, Any]:

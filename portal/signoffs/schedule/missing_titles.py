@@ -24,7 +24,8 @@ class MissingTitles:
 
     If ``is_draft``, the ``unsigned`` titles have not been submitted, so only their company may read them.
     The titles that staff took off are in ``removed_by_staff`` only, and ``is_covered`` means that the list
-    has no other change. If ``is_returned``, the letter leaves out the whole list.
+    has no other change. If ``is_returned``, the letter leaves out the whole list. ``is_waiting`` means that a
+    previewed file or a first list has not been submitted.
     """
 
     unsigned: list[str]
@@ -33,6 +34,7 @@ class MissingTitles:
     removed_by_staff: Sequence[str] = ()
     is_covered: bool = False
     is_returned: bool = False
+    is_waiting: bool = False
 
 
 def find_missing_titles(

@@ -3,16 +3,26 @@
 from __future__ import annotations
 
 import unicodedata
+from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
+from portal.drafting import service as drafting
+from portal.drafting.models import Comment
 from portal.signoffs.answers.confirmation import find_list_to_offer
-from portal.signoffs.answers.participation import get_default_listing, get_own_stage, join_letter
+from portal.signoffs.answers.participation import (
+    comment_on_letter,
+    get_default_listing,
+    get_own_stage,
+    join_letter,
+    take_part,
+)
 from portal.signoffs.models import Round
 from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.schedule.earlier_lists import copy_earlier_list
@@ -45,6 +55,7 @@ class ListEntry:
     ``left_out`` has the typed titles that the signer saw left out and did not keep.
     ``earlier_left_out`` has the keys of the reused works that the signer unticked.
     ``awaits_offer`` means that the form could not show an earlier list.
+    ``remarks`` has the left-out lines that go to staff as a comment.
     """
 
     titles: str
@@ -53,10 +64,21 @@ class ListEntry:
     left_out: Collection[str] = ()
     earlier_left_out: Collection[str] = ()
     awaits_offer: bool = False
+    remarks: str = ""
 
 
 def parse_titles(text: str) -> list[works.WorkRow]:
     """Return a work for each distinct title. Raises `ValidationError` for a line that cannot be one."""
+    return list({_normalize_title(row.title): row for row in _parse_lines(text)}.values())
+
+
+def list_repeated_titles(text: str) -> list[str]:
+    """Return the titles that were typed more than once. `parse_titles` makes one work of each."""
+    counts = Counter(_normalize_title(row.title) for row in _parse_lines(text))
+    return [row.title for row in parse_titles(text) if counts[_normalize_title(row.title)] > 1]
+
+
+def _parse_lines(text: str) -> WorkColumns:
     lines = {number: line.strip() for number, line in enumerate(text.splitlines(), 1) if line.strip()}
     numbers, titles, problems = [], [], []
     for number, line in zip(lines, strip_list_markers(list(lines.values())), strict=True):
@@ -78,7 +100,7 @@ def parse_titles(text: str) -> list[works.WorkRow]:
     )
     if problems:
         raise ValidationError(problems)
-    return list({_normalize_title(row.title): row for row in rows}.values())
+    return rows
 
 
 def _normalize_title(title: str) -> tuple[str, ...]:
@@ -133,6 +155,17 @@ def submit_entry(session: Session, act: Actor, *, round_id: str, entry: ListEntr
     return works.submit_list(
         session, act, campaign_id=campaign_id, member_id=member_id, consent=consent
     ).digest
+
+
+def send_remarks(session: Session, act: Actor, *, round_id: str, text: str) -> None:
+    """Add *text* as a comment on the whole letter for staff, unless an earlier attempt to answer did so."""
+    revision = drafting.load_revision(session, take_part(session, act, round_id=round_id).revision_id)
+    is_sent = sa.exists().where(
+        Comment.revision_id == revision.id, Comment.member_id == act.member_id, Comment.text == text
+    )
+    if not session.scalar(sa.select(is_sent)):
+        language = drafting.order_languages(revision.document.languages, act.language)[0]
+        comment_on_letter(session, act, revision_id=revision.id, language=language, place=("", ""), text=text)
 
 
 def _omits_earlier_works(session: Session, act: Actor, round_id: str, rows: Sequence[works.WorkRow]) -> bool:

@@ -70,6 +70,7 @@ _PLACEHOLDER_WITH_NOTE: Final = (
 _NOT_A_TITLE: Final = compile_lazily(
     f"{_PLACEHOLDER}|{_PLACEHOLDER_WITH_NOTE}|{_HEADING}|{_NOTE}|{_COURTESY}|{_EARLIER_LIST}|{_SEVERAL_WORKS}"
 )
+_EMPTY_LINE: Final = compile_lazily(f"{_PLACEHOLDER}|{_HEADING}")
 _CONTACT_DETAILS: Final = compile_lazily(r"\w@[\w-]+\.[a-z]{2}|(?<!\d)(?:\+|0)\d(?:[ ()-]{0,2}\d){8}")
 
 # Titles can be sentences too, so a remark needs both the form of a sentence and a word of correspondence.
@@ -127,6 +128,13 @@ def is_doubtful(title: str) -> bool:
     return _is_note(title) or is_confidential(title)
 
 
+def select_remarks(lines: Sequence[str]) -> list[str]:
+    """Return those of the doubtful *lines* that are meant for staff, and none if any is confidential."""
+    if any(map(is_confidential, lines)):
+        return []
+    return [line for line in lines if not _EMPTY_LINE.fullmatch(_normalize_note(line))]
+
+
 def is_confidential(line: str) -> bool:
     """Return True for a title with a confidentiality mark, or for a request to withhold titles."""
     return says_confidential(line) or is_withholding_request(line)
@@ -144,10 +152,14 @@ def is_withholding_request(line: str) -> bool:
 
 def _is_note(title: str) -> bool:
     """Return True if a line looks like "none", a heading or a note."""
-    text = unicodedata.normalize("NFKC", title).casefold().strip("()[] ").rstrip(".。")
+    text = _normalize_note(title)
     is_sentence = _is_sentence_case(title) or _POLITE_ENDING.search(text)
     is_remark = is_sentence and _CORRESPONDENCE.search(text)
     return bool(is_remark or _NOT_A_TITLE.fullmatch(text) or _CONTACT_DETAILS.search(text))
+
+
+def _normalize_note(line: str) -> str:
+    return unicodedata.normalize("NFKC", line).casefold().strip("()[] ").rstrip(".。")
 
 
 def _is_sentence_case(line: str) -> bool:

@@ -69,7 +69,9 @@ from portal.signoffs.views.signing_list import (
     bind_replacement,
     drop_replaced_paste,
     import_pasted_table,
+    locate_waiting_list,
     read_replacement,
+    report_repeated_titles,
     start_replacement,
     submit_works,
 )
@@ -160,6 +162,10 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm, uploaded: str =
     if not prepares:
         form.require_step_up_method()
     try:
+        if not prepares and (waiting := locate_waiting_list(act, round_id, form)):
+            flash_message(msg("Your answer has not been sent yet. Finish this works list first."))
+            keep_answer(round_id, form)
+            return redirect(waiting, 303)
         replacement = None if prepares or uploaded else read_replacement(act, round_id, form)
         if replacement is None:
             submit_works(act, round_id, form, signs=not prepares, uploaded=uploaded)
@@ -202,6 +208,8 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm, uploaded: str =
         return _preview_table(act, round_id, form)
     except PortalError as error:
         return _render_unrecorded(act, round_id, form, error)
+    if replacement:
+        report_repeated_titles(replacement)
     unsent_answers.discard_answer(act.member_id, round_id)
     return redirect_to_thanks(receipt.signoff.id)
 

@@ -22,17 +22,22 @@ from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.disclosure.matcher import TermKind
 from portal.signoffs.forms.answers import NO_LIST, SignoffForm
 from portal.signoffs.forms.offline import OfflineAnswerForm
+from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.schedule import signing_list, typed_lists
 from portal.signoffs.schedule.earlier_lists import copy_earlier_list
+from portal.signoffs.schedule.list_summary import find_waiting_list
 from portal.signoffs.schedule.typed_titles import (
     is_confidential,
     is_doubtful,
     is_too_long,
     is_withholding_request,
+    select_remarks,
 )
+from portal.signoffs.service import get_round
 from portal.signoffs.views.base import bp
 from portal.web.context import current_actor
 from portal.web.forms import Form
+from portal.web.responses import flash_message
 from portal.works import service as works
 from portal.works.fields.work import LISTING_LABELS
 from portal.works.lists.service import read_list
@@ -60,6 +65,11 @@ class _TypedWorks:
     def left_out(self) -> frozenset[str]:
         """The lines that are not to be listed."""
         return frozenset(self.doubted) - self.kept | self.unticked
+
+    @property
+    def remarks(self) -> str:
+        """The left-out lines that are passed on to staff."""
+        return "\n".join(line for line in select_remarks(self.doubted) if line not in self.kept)
 
     @property
     def has_confidential(self) -> bool:
@@ -144,6 +154,17 @@ def import_pasted_table(act: Actor, round_id: str, form: SignoffForm) -> Respons
     return response
 
 
+def locate_waiting_list(act: Actor, round_id: str, form: SignoffForm) -> str | None:
+    """Return the path of a previewed file or of invalid rows, if an approval would leave them out unasked."""
+    view = db.read(get_round, act, round_id=round_id)
+    waiting = db.read(find_waiting_list, act, view) if form.approves else None
+    if waiting is None or request.form.get("without_list") == waiting.key:
+        return None
+    if db.fetch(is_answer_recorded, round_id, waiting.member_id, form.key.data or ""):
+        return None
+    return url_for("works.preview" if waiting.upload else "works.to_mend", campaign_id=view.campaign_id)
+
+
 def submit_works(act: Actor, round_id: str, form: SignoffForm, *, signs: bool, uploaded: str = "") -> None:
     """Submit the works in an approval's form, and bind the form to that submission.
 
@@ -192,6 +213,7 @@ def bind_replacement(
 ) -> SigningPage | None:
     """Bind the form to the new list. Return the page to confirm first, for the reasons in `submit_works`."""
     page = typed_lists.preview_replacement(act, round_id, entry)
+    _send_remarks(act, round_id, entry)
     is_seen, form.submission.data = form.submission.data == page.digests.submission, page.digests.submission
     if is_seen or not (form.passkey.data or _has_unseen_effect(page, form)):
         return None
@@ -223,17 +245,33 @@ def _read_entry(
         typed.left_out,
         earlier_left_out=unticked,
         awaits_offer=is_from_link and not form.works_choice.data,
+        remarks=typed.remarks,
     )
+
+
+def _send_remarks(act: Actor, round_id: str, entry: signing_list.ListEntry | None) -> None:
+    if entry and entry.remarks:
+        db.run(signing_list.send_remarks, act, round_id=round_id, text=entry.remarks[:MAX_REASON].strip())
 
 
 def _submit_entry(act: Actor, round_id: str, form: SignoffForm, *, signs: bool) -> str | None:
     entry = _read_entry(act, round_id, form, signs=signs)
     try:
-        return db.run(signing_list.submit_entry, act, round_id=round_id, entry=entry) if entry else None
+        digest = db.run(signing_list.submit_entry, act, round_id=round_id, entry=entry) if entry else None
     except signing_list.UnseenListError as error:
         if signs and form.earlier.data == UNSEEN:
             raise ConfirmationRequiredError from error
         raise
+    _send_remarks(act, round_id, entry)
+    if entry and digest:
+        report_repeated_titles(entry)
+    return digest
+
+
+def report_repeated_titles(entry: signing_list.ListEntry) -> None:
+    """Tell the signer if several typed lines became one work."""
+    if set(signing_list.list_repeated_titles(entry.titles)).difference(entry.left_out):
+        flash_message(msg("Lines with the same title are listed as one work."))
 
 
 def _has_unseen_effect(page: SigningPage, form: SignoffForm) -> bool:

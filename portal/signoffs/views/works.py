@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 from flask import redirect, render_template, request, url_for
@@ -22,6 +23,7 @@ from portal.signoffs.requests.grants import has_unissued_signature
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.schedule.changes import LetterChanges, get_letter_changes
+from portal.signoffs.schedule.confirmation import find_waiting_signers
 from portal.signoffs.schedule.list_summary import summarize_list
 from portal.signoffs.schedule.missing_titles import MissingTitles, find_missing_titles
 from portal.signoffs.views.answers import keep_answer, process_answer, render_signing_page, restore_approval
@@ -108,6 +110,8 @@ def _list_missing_titles(view: RoundView) -> list[tuple[RollLine, MissingTitles]
     act = current_actor()
     answers = db.fetch(tally.current_signoffs, view.id, act.at) if act.is_staff else {}
     missing = db.fetch(find_missing_titles, view.id, view.campaign_id, answers.values())
+    for member_id in () if view.frozen_at else db.fetch(find_waiting_signers, view, answers.values()):
+        missing[member_id] = replace(missing.get(member_id, MissingTitles([], [], True)), is_waiting=True)
     return [(db.fetch(get_roll_line, view.id, member_id), titles) for member_id, titles in missing.items()]
 
 

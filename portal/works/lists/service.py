@@ -35,6 +35,7 @@ from portal.works.models import (
     DraftWork,
     InvalidRow,
     ListState,
+    Submission,
     UndoRecord,
     Upload,
     WorksList,
@@ -124,6 +125,25 @@ def _list_query(campaign_id: str, member_id: str) -> sa.Executable:
         sa.select(UndoRecord.version).where(UndoRecord.list_id == WorksList.id).label("undo_version"),
         sa.select(sa.func.count()).where(InvalidRow.list_id == WorksList.id).label("invalid_rows"),
     ).where(WorksList.campaign_id == campaign_id, WorksList.member_id == member_id)
+
+
+@db.cached_query
+def list_waiting_member_ids(session: Session, campaign_id: str) -> frozenset[str]:
+    """Return the members that have a file in a preview, or a first list that they have not submitted."""
+    return frozenset(row.member_id for row in _waiting_lists_query(session, campaign_id))
+
+
+@db.batched_query("campaign_id")
+def _waiting_lists_query() -> sa.Select[str, str]:
+    has_upload, has_works, has_invalid_rows = (
+        sa.exists().where(table.list_id == WorksList.id) for table in (Upload, DraftWork, InvalidRow)
+    )
+    was_submitted = sa.exists().where(
+        Submission.campaign_id == WorksList.campaign_id, Submission.member_id == WorksList.member_id
+    )
+    return sa.select(WorksList.campaign_id, WorksList.member_id).where(
+        has_upload | (~was_submitted & (has_works | has_invalid_rows))
+    )
 
 
 def _count_draft_works(session: Session, row: WorksList) -> int:
@@ -306,10 +326,12 @@ def save_row(
     if number is None:
         (consent,) = inherit_listings(session, campaign_id, member_id, WorkColumns.from_rows((work,)))
         work = replace(work, consent=consent)
-        number = max_row_number(session, row.id) + 1
+        number = None if mends is None else load_invalid_row(session, row, mends).position
+        if number is None or session.get(DraftWork, (row.id, number)) is not None:
+            number = max_row_number(session, row.id) + 1
         require_list_capacity(session, row, 1)
         undo.save_undo_point(
-            session, act, row, taken=sa.false(), added_from=number, mending=mends is not None
+            session, act, row, taken=sa.false(), added_from=number, added_to=number, mending=mends is not None
         )
     elif session.get(DraftWork, (row.id, number)) is None:
         raise NotFound
@@ -387,9 +409,12 @@ def count_rows(session: Session, list_id: str) -> int:
 
 
 def max_row_number(session: Session, list_id: str) -> int:
-    """Return the highest row number in use or reserved by a remark, or 0."""
+    """Return the highest row number in use or reserved by a remark or an invalid row, or 0."""
     last = session.scalar(sa.select(sa.func.max(DraftWork.number)).where(DraftWork.list_id == list_id)) or 0
-    return max(last, remarks.max_remarked_row(session, list_id))
+    reserved = session.scalar(
+        sa.select(sa.func.max(InvalidRow.position)).where(InvalidRow.list_id == list_id)
+    )
+    return max(last, reserved or 0, remarks.max_remarked_row(session, list_id))
 
 
 def count_invalid_rows(session: Session, list_id: str) -> int:

@@ -30,13 +30,14 @@ def save_undo_point(
     *,
     taken: sa.ColumnElement[bool],
     added_from: int | None,
+    added_to: int | None = None,
     mending: bool = False,
 ) -> None:
     """Save undo data before the list *row* is changed, replacing that of the previous change.
 
     *taken* is a condition on `DraftWork` that selects the rows the change removes. *added_from* is the first
-    row number that it adds, or None. Set *mending* if the change affects the invalid rows.
-    The restrictions of the removed rows outlive the undo data.
+    row number that it adds, or None. *added_to* is the last, unless it appends them. Set *mending* if the
+    change affects the invalid rows. The restrictions of the removed rows outlive the undo data.
     """
     discard_undo_point(session, row)
     save_restrictions(session, row.id, taken)
@@ -53,6 +54,7 @@ def save_undo_point(
             version=row.version + 1,
             kept_id=snapshot_id,
             added_from=added_from,
+            added_to=added_to,
             changed_at=act.at,
             to_mend=_snapshot_invalid_rows(session, row) if mending else None,
         )
@@ -68,7 +70,7 @@ def _snapshot_invalid_rows(session: Session, row: WorksList) -> list[dict[str, A
     ]
 
 
-_INVALID_ROW_FIELDS: Final = ("number", "line", "cells", "problems")
+_INVALID_ROW_FIELDS: Final = ("number", "line", "cells", "problems", "position")
 
 
 def discard_undo_point(session: Session, row: WorksList) -> None:
@@ -89,10 +91,11 @@ def restore_undo_point(session: Session, row: WorksList) -> None:
     """Restore the rows to their state before the last change. Check `can_undo_change` first."""
     record = session.get_one(UndoRecord, row.id)
     if record.added_from is not None:
-        save_restrictions(session, row.id, DraftWork.number >= record.added_from, can_lift=False)
-        session.execute(
-            sa.delete(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number >= record.added_from)
-        )
+        added = DraftWork.number >= record.added_from
+        if record.added_to is not None:
+            added &= DraftWork.number <= record.added_to
+        save_restrictions(session, row.id, added, can_lift=False)
+        session.execute(sa.delete(DraftWork).where(DraftWork.list_id == row.id, added))
     source = sa.select(
         sa.literal(row.id, type_=_WORK["list_id"].type),
         _STAGED["number"],
@@ -103,7 +106,7 @@ def restore_undo_point(session: Session, row: WorksList) -> None:
         sa.delete(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number.in_(restored_numbers))
     )
     session.execute(sa.insert(DraftWork).from_select(["list_id", "number", *COPIED_COLUMNS], source))
-    if record.added_from == 1:
+    if record.added_from == 1 and record.added_to is None:
         remarks.clear_remark_positions(session, row)
     if record.to_mend is not None:
         session.execute(sa.delete(InvalidRow).where(InvalidRow.list_id == row.id))

@@ -9,9 +9,11 @@ from __future__ import annotations
 
 import json
 import zlib
+from bisect import bisect
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
+from itertools import pairwise
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -306,8 +308,14 @@ def confirm_upload(
     if not add:
         remarks.clear_remark_positions(session, row)
     _delete_superseded_invalid_rows(session, row, upload, content["unread"] if add else None)
-    _copy_staged_rows(session, upload.upload_id, row.id, offset, add=add)
-    _store_invalid_rows(session, row, content["unread"])
+    # A number is left free for each invalid row, so that it returns to its place when it is fixed.
+    gaps = content.get("gaps", [upload.rows] * len(content["unread"]))
+    for skipped, (after, last) in enumerate(pairwise([0, *gaps, upload.rows])):
+        if after < last:
+            in_run = sa.and_(in_upload, staged["number"].between(after + 1, last))
+            _copy_staged_rows(session, in_run, row.id, offset + skipped, add=add)
+    positions = [offset + gap + count for count, gap in enumerate(gaps, 1)]
+    _store_invalid_rows(session, row, content["unread"], positions)
     count = content["new"] + content["changed"] if add else upload.rows
     _delete_upload(session, row)
     mark_list_changed(row, act)
@@ -317,8 +325,10 @@ def confirm_upload(
     return count
 
 
-def _copy_staged_rows(session: Session, upload_id: str, list_id: str, offset: int, *, add: bool) -> None:
-    """Copy the staged rows into the list, within the database. New rows are numbered after *offset*."""
+def _copy_staged_rows(
+    session: Session, selected: sa.ColumnElement[bool], list_id: str, offset: int, *, add: bool
+) -> None:
+    """Copy the *selected* staged rows into the list, in the database. New rows' numbers rise by *offset*."""
     work, staged = DraftWork.__table__.columns, StagedWork.__table__.columns
 
     number = staged["number"] + offset
@@ -326,7 +336,7 @@ def _copy_staged_rows(session: Session, upload_id: str, list_id: str, offset: in
         sa.literal(list_id, type_=work["list_id"].type),
         sa.func.coalesce(staged["target"], number) if add else number,
         *(staged[name] for name in undo.COPIED_COLUMNS),
-    ).where(staged["upload_id"] == upload_id)
+    ).where(selected)
     if add:
         source = source.where(~staged["same"])
     session.execute(sa.insert(DraftWork).from_select(["list_id", "number", *undo.COPIED_COLUMNS], source))
@@ -360,12 +370,17 @@ def _raw_row_key(cells: Mapping[str, str]) -> str:
     return next(filter(None, names), "\n".join(sorted(cells.values())))
 
 
-def _store_invalid_rows(session: Session, row: WorksList, entries: Sequence[Mapping[str, Any]]) -> None:
+def _store_invalid_rows(
+    session: Session, row: WorksList, entries: Sequence[Mapping[str, Any]], positions: Sequence[int]
+) -> None:
     last = session.scalar(sa.select(sa.func.max(InvalidRow.number)).where(InvalidRow.list_id == row.id)) or 0
     db.bulk_insert(
         session,
         InvalidRow.__table__,
-        ({"list_id": row.id, "number": n, **entry} for n, entry in enumerate(entries, last + 1)),
+        (
+            {"list_id": row.id, "number": last + index + 1, "position": positions[index], **entry}
+            for index, entry in enumerate(entries)
+        ),
     )
 
 
@@ -409,7 +424,9 @@ def _pack_content(result: ReadResult, comparison: UploadComparison) -> bytes:
         problems.setdefault(problem.line, []).append(
             [problem.holds.value if problem.holds else "", problem.sentence.as_json()]
         )
+    lines = sorted(comparison.pairs.works.fields["line"])
     content = {
+        "gaps": sorted(bisect(lines, invalid_row.line) for invalid_row in result.unread),
         "problems": [[p.line, p.column, p.sentence.as_json()] for p in result.problems],
         "unread": [
             {

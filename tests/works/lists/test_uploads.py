@@ -188,7 +188,7 @@ def test_invalid_rows_block_submission_until_fixed_or_removed(member):
     }
     assert submit(member.client, f"{member.home}/mend/1", **{**row, "published": "x"}).status_code == 422
     assert submit(member.client, f"{member.home}/mend/1", **row).status_code == 303
-    assert member.works() == [("雲", "2013"), ("霧", "2011")]
+    assert member.works() == [("霧", "2011"), ("雲", "2013")]
     assert (
         submit(
             member.client,
