@@ -68,6 +68,7 @@ from portal.web.hooks import EXTENSION_KEY
 from portal.web.installation import INSTALLATION_KEY, LOG_SIGNER_KEY, SETTINGS_KEY, TEMP_FILES_KEY
 from portal.web.jinja.cache import TemplateCache
 from portal.web.jinja.environment import TemplateEnvironment
+from portal.web.kept_files import restore_files
 from portal.web.layout import NavigationItem
 from portal.web.submissions import guard as submissions
 from portal.worker import make_worker, make_workers
@@ -234,6 +235,7 @@ def _init_request_handling(app: Flask) -> None:
     app.before_request(resume.offer_new_code)
     app.before_request(access.check_access)
     submissions.init(app)
+    app.before_request(restore_files)
     keep_or_edit.init(app)
 
 

@@ -1,18 +1,18 @@
-"""Background jobs: the digest of new comments, and deleting Word uploads that were never confirmed."""
+"""Background jobs: the digest of new comments, and deleting uploads that were never confirmed."""
 
 from __future__ import annotations
 
 from datetime import timedelta
 
 from portal.drafting.discussion import digest
-from portal.drafting.docx.staging import WordUploadStore
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
+from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.lib.storage.store import FileStore
 
 
 def register_jobs(jobs: JobRegistry, temp_files: FileStore) -> None:
     jobs.add_handler(Lane.slow, digest.DIGEST_JOB, digest.send_digest)
-    uploads, hour = WordUploadStore(temp_files), timedelta(hours=1)
+    uploads, hour = PendingUploadStore(temp_files), timedelta(hours=1)
 
     jobs.add_periodic(
         Lane.slow,

@@ -22,6 +22,7 @@ from portal.core.errors import (
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.dashboard.views.base import bp
+from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.members import service as members
 from portal.members.people.signers import find_company_signer, is_company_signer
 from portal.privacy import data_export, erasure, retention
@@ -142,6 +143,7 @@ def erase(person_id: str) -> ResponseReturnValue:
             log.warning("erased person %s", preview.person.id, extra={"facts": facts})
             for digest in exports:
                 current_temp_files().remove(digest)
+            PendingUploadStore(current_temp_files()).erase(preview.person.id)
             message = msg("Account erased.") if preview.has_account else msg("Personal data erased.")
             return flash_and_redirect(message, "members.index")
     preview = db.read(erasure.preview_erasure, current_actor(), person_id=person_id)

@@ -1,7 +1,7 @@
 """Preserve the input of a rejected form, so that it can be shown and submitted again.
 
-Passwords, tokens and files are never preserved. Input carried through a sign-in is signed, so only data that
-was submitted to this portal is offered for resubmission.
+Passwords and tokens are never preserved, and files only through `portal.web.kept_files`. Input carried
+through a sign-in is signed, so only data that was submitted to this portal is offered for resubmission.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from wtforms import BooleanField, HiddenField, SelectField
 from portal.core.i18n.messages import msg
 from portal.web.context import SAFE_METHODS, current_language
 from portal.web.forms import SEAT_FIELD, find_form_field
+from portal.web.kept_files import KEPT_FIELD, keep_all_files
 from portal.web.parameters import validate_local_path
 
 _SENSITIVE_FIELDS: Final = re.compile(
@@ -30,6 +31,7 @@ _SENSITIVE_FIELDS: Final = re.compile(
 _INTERNAL_FIELDS: Final = frozenset(
     {
         SEAT_FIELD,
+        KEPT_FIELD,
         "next",
         "back",
         "kept",
@@ -84,6 +86,7 @@ class SavedForm:
     path: str
     fields: tuple[tuple[str, str], ...]
     has_files: bool
+    """Whether it had files that the user must choose again."""
 
     @property
     def filled_fields(self) -> tuple[tuple[str, str], ...]:
@@ -146,8 +149,11 @@ def _format_field(name: str, value: str) -> tuple[str, str]:
     return str(field.label.text), value
 
 
-def capture_form() -> SavedForm | None:
-    """Capture the current request's form. Return None for a safe method or an unreadable form."""
+def capture_form(*, with_files: bool = False) -> SavedForm | None:
+    """Capture the current request's form. Return None for a safe method or an unreadable form.
+
+    *with_files* keeps its files too, for a page that submits the form again.
+    """
     if request.method in SAFE_METHODS:
         return None
     # The field ``resumes`` skips the confirmation after signing in, so another site must not supply it.
@@ -161,6 +167,12 @@ def capture_form() -> SavedForm | None:
         has_files = any(file.filename for file in request.files.values())
     except (HTTPException, UnicodeError):
         return None
+    if with_files:
+        tokens = [file.token for file in keep_all_files()]
+        fields += tuple(
+            (KEPT_FIELD, token) for token in tokens if token and (KEPT_FIELD, token) not in fields
+        )
+        has_files = None in tokens
     path = validate_local_path(request.full_path.rstrip("?"))
     return SavedForm(path, fields, has_files) if path else None
 

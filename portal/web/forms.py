@@ -27,6 +27,7 @@ from wtforms.widgets import HiddenInput
 from portal import db
 from portal.core import errors
 from portal.core.actor import Actor, FactorKind, StepUpProof, step_up_binding, step_up_binding_with_input
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.web.context import (
     SAFE_METHODS,
@@ -39,6 +40,7 @@ from portal.web.context import (
 )
 from portal.web.form_errors import collect_form_errors, to_form_errors
 from portal.web.hooks import get_hooks
+from portal.web.kept_files import ChosenFile, keep_files, list_uploads
 
 _Result = TypeVar("_Result")
 
@@ -115,6 +117,15 @@ class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
             ]
             return CombinedMultiDict((MultiDict(files), request.form)) if files else request.form or None
 
+        def keep_files(self, field: Field) -> list[ChosenFile]:
+            """Keep the files submitted in *field*, which ``ui.file_drop`` is about to show again."""
+            uploads = list_uploads(field.name)
+            return keep_files(field.name, uploads if self.takes_several(field) else uploads[:1])
+
+        def takes_several(self, field: Field) -> bool:
+            """Return True if the file field accepts more than one file."""
+            return isinstance(field, MultipleFileField) or "multiple" in (field.render_kw or {})
+
         def bind_field(self, form: Any, unbound: Any, options: dict[str, Any]) -> Field:
             if issubclass(unbound.field_class, CSRFTokenField):
                 return unbound.bind(form=form, **{**options, "widget": _TokenAndSeat()})
@@ -129,6 +140,16 @@ class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
             # Earlier releases stored CR LF. Such a text must not look edited when it is submitted unchanged.
             if isinstance(field.object_data, str) and field.data == field.object_data.replace("\r\n", "\n"):
                 field.data = field.object_data
+
+    def validate(self, extra_validators: Any = None) -> bool:
+        """Validate the fields. A kept file that is gone is an error, even in an optional field."""
+        is_valid: bool = super().validate(extra_validators)
+        for field in self:
+            name = g.get("lost_files", {}).get(field.name)
+            if name and (self.meta.takes_several(field) or not field.data):
+                message = msg("%(name)s is no longer available. Choose it again.", name=name)
+                field.errors, is_valid = [message.render(current_language())], False
+        return is_valid
 
     @contextmanager
     def catch_errors(

@@ -1,7 +1,6 @@
 """Ask staff to edit or keep a passage that may be a secret, on one page for every form.
 
 The use case has been rolled back. The page holds the whole form, and posts it again to the same URL.
-It cannot hold a file, so a use case with an upload saves first, with `campaigns.sharing.hide_if_secret`.
 """
 
 from __future__ import annotations
@@ -32,7 +31,7 @@ def _render_question(error: UnconfirmedPassagesError) -> ResponseReturnValue:
     page = render_template(
         "keep_or_edit.html",
         problems=error.problems,
-        saved_form=capture_form(),
+        saved_form=capture_form(with_files=True),
         editable={name: find_form_field(name) for name in fields},
         back=get_return_path(),
     )

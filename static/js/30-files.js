@@ -24,7 +24,12 @@ document.querySelectorAll("[data-drop]").forEach((place) => {
     place.classList.toggle("drop-over", yes);
     say(yes ? place.dataset.over : place.dataset.idle);
   };
-  field.addEventListener("change", () => { output.textContent = told(field.files) || none; });
+  field.addEventListener("change", () => {
+    output.textContent = told(field.files) || none;
+    // A new file replaces the one that the server kept, unless the field takes several.
+    const kept = place.querySelector("[name=kept_files]");
+    if (kept && !field.multiple) kept.checked = !field.files.length;
+  });
   place.addEventListener("dragover", (event) => { event.preventDefault(); over(true); });
   place.addEventListener("dragleave", (event) => { if (!place.contains(event.relatedTarget)) over(false); });
   place.addEventListener("drop", (event) => {

@@ -2,7 +2,9 @@
 for (const choice of document.querySelectorAll("[data-if-image]")) {
   const input = document.getElementById(choice.dataset.ifImage);
   const update = () => {
-    choice.hidden = !/^image\/(png|jpeg|webp|gif)$/.test(input.files[0]?.type);
+    // The type of a file that the server kept is unknown here.
+    const isKept = document.getElementById(`${input.id}-kept-1`)?.checked;
+    choice.hidden = !isKept && !/^image\/(png|jpeg|webp|gif)$/.test(input.files[0]?.type);
   };
   input.addEventListener("change", () => {
     update();

@@ -9,9 +9,9 @@ import pytest
 from portal import db
 from portal.core.digest import digest_bytes
 from portal.drafting import working_copy
-from portal.drafting.docx.staging import WordUploadStore
 from portal.drafting.imports import reader, staged_pdf
 from portal.lib.pdf.uploads.service import CleanedPdf
+from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.web.installation import current_temp_files
 from tests.sending.review_page import site  # noqa: F401  # a fixture
 from tests.sending.secretary import Secretary
@@ -29,7 +29,7 @@ def clean(monkeypatch):
 @pytest.fixture
 def store(app, office):
     with app.app_context():
-        return WordUploadStore(current_temp_files()).get_member_store(office.staff)
+        return PendingUploadStore(current_temp_files()).get_member_store(office.staff)
 
 
 @pytest.fixture

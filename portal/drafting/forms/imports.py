@@ -19,7 +19,6 @@ from portal import db
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.drafting.docx.package import MAX_BYTES, make_file_error
-from portal.drafting.docx.staging import WordUploadStore
 from portal.drafting.forms import parts_page
 from portal.drafting.imports.block_edits import BlockEdit, EditedParts, make_mismatch_error
 from portal.drafting.imports.letterhead import Letterhead
@@ -29,16 +28,19 @@ from portal.drafting.imports.service import drop_removal_notice, load_letterhead
 from portal.drafting.text.document import SubjectStyle
 from portal.drafting.text.validation import list_exceeded_limits
 from portal.lib.pdf.uploads.service import MAX_PDF_BYTES
+from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.lib.storage.store import FileStore
 from portal.web.context import current_actor
 from portal.web.forms import FORM_ID_FIELD, SEAT_FIELD, Form
 from portal.web.installation import current_temp_files
+from portal.web.kept_files import KEPT_FIELD, keep_all_files
 from portal.web.parameters import get_upload_name
 
 _PAGE_FIELDS: Final = (
     "csrf_token",
     SEAT_FIELD,
     FORM_ID_FIELD,
+    KEPT_FIELD,
     "detected",
     "staged_",
     "part_",
@@ -64,7 +66,7 @@ def read_upload() -> tuple[bytes, str] | None:
 
 def get_upload_store() -> FileStore:
     """Return the store for the pending uploads of the current actor's member."""
-    return WordUploadStore(current_temp_files()).get_member_store(current_actor())
+    return PendingUploadStore(current_temp_files()).get_member_store(current_actor())
 
 
 class ImportForm(Form):
@@ -129,7 +131,7 @@ class ImportForm(Form):
             (name, value)
             for name, value in request.form.items(multi=True)
             if name not in visible_fields and not name.startswith(_PAGE_FIELDS)
-        ]
+        ] + [(KEPT_FIELD, file.token) for file in keep_all_files() if file.token]
 
     def read_file(self) -> tuple[bytes, str] | None:
         """Return the file that the parts page showed, or else the upload. Raises `ValidationError`."""

@@ -173,7 +173,10 @@ def _import_upload(view: LetterView, form: Any) -> tuple[ResponseReturnValue | N
         if imported and imported.pdf:
             return replace_with_upload(view, form, _keep_subject(view, form, imported)), {}
         if imported:
-            return None, _import_into_form(view, form, imported)
+            context = _import_into_form(view, form, imported)
+            for upload in request.files.getlist("file"):
+                upload.close()  # The editor has its text now.
+            return None, context
     if not form.pending:
         return None, {"rejected": form.problems}
     page = render_template("drafting/parts.html", letter=view, form=form, problems=form.problems)
@@ -397,6 +400,7 @@ def _store_uploaded_image() -> BodyImage:
         raise ValidationError([FieldError("image", msg("Choose a file."))])
     image, data = images.prepare_image(upload.read(images.MAX_IMAGE_BYTES + 1))
     _save_images([data])
+    upload.close()
     return image
 
 

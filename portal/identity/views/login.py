@@ -282,7 +282,7 @@ def _create_signed_in_options(purpose_name: str) -> str:
 @bp.app_errorhandler(SignInRequiredError)
 def sign_in_needed(error: SignInRequiredError) -> ResponseReturnValue:
     """Show a sign-in form that preserves the submitted data, so that it can be resubmitted afterwards."""
-    saved_form = capture_form()
+    saved_form = capture_form(with_files=True)
     if wants_json() or saved_form is None:
         return handle_portal_error(error)
     if page := sso_forms.offer_sign_in(saved_form):
@@ -313,7 +313,7 @@ def offer_to_resubmit(error: CSRFError) -> ResponseReturnValue:
         is_signed_in or wants_json() or get_endpoint_access(request.endpoint or "") == PUBLIC
     ):
         return sign_in_needed(SignInRequiredError())
-    saved_form = capture_form() if is_own_form and is_signed_in else None
+    saved_form = capture_form(with_files=True) if is_own_form and is_signed_in else None
     if wants_json() or saved_form is None:
         return handle_http_error(error)
     return render_saved_form(saved_form), Conflict.status

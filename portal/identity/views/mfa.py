@@ -77,7 +77,7 @@ def second_factor() -> ResponseReturnValue:
 @bp.app_errorhandler(SecondFactorRequiredError)
 def second_factor_needed(error: SecondFactorRequiredError) -> ResponseReturnValue:
     """Show the second-factor page and preserve the submitted form data for resubmission."""
-    saved_form = capture_form()
+    saved_form = capture_form(with_files=True)
     if wants_json() or saved_form is None:
         return handle_portal_error(error)
     factors = db.read(identity.get_own_factors, current_actor())

@@ -406,6 +406,7 @@ def verify() -> ResponseReturnValue:
         act = current_actor()
         verification.count_verification(act)
         result = verification.check_upload(form.file.data.read(), house=current_installation())
+        form.file.data.close()
     reference = (lookup.reference.data or "").strip().upper()
     entry = verification.look_up_reference(current_actor(), reference) if reference else None
     return render_template(

@@ -89,6 +89,7 @@ def read_submitted_list(
     upload, previewed = request.files.get("file"), request.form.get("previewed")
     if upload is not None and upload.filename:
         file, was_previewed = upload.read(schema.max_bytes + 1), False
+        upload.close()  # The page carries its rows from here on.
         is_earlier_file = "table" in request.form and previewed == _digest(text)
         is_separate = keep_text and bool(text.strip()) and not is_earlier_file
     else:

@@ -100,6 +100,8 @@ def _preview_import(errors: tuple[FieldError, ...] = ()) -> ResponseReturnValue:
     if choices.columns not in (None, previous.columns) and review.companies:
         _save_corrections(data, choices, review.report)
     table = _encode_table(data) if review.report.fields else ""
+    if form.file.data:
+        form.file.data.close()  # The preview carries the table from here on.
     labels = _OPTION_LABELS | ({"copied": msg("Keeps access")} if review.is_strict else {})
     return render_template(
         "members/import.html",

@@ -42,6 +42,7 @@ from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user
 from portal.web.hooks import get_hooks
 from portal.web.installation import current_installation, current_settings
+from portal.web.kept_files import keeps_no_files
 from portal.web.local_access import uses_stored_mail_server
 from portal.web.responses import flash_and_redirect, flash_problem
 
@@ -221,6 +222,7 @@ def _describe_connection() -> dict[str, Any]:
 
 
 @route(bp, "/settings/seal", PERMISSION, methods=["GET", "POST"])
+@keeps_no_files
 def seal() -> ResponseReturnValue:
     """Show the seal certificate, or replace it with an uploaded one."""
     form, settings = SealForm(Section.seal), current_installation().settings

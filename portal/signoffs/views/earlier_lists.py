@@ -115,6 +115,7 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
             digest = current_temp_files().below(_FOLDER).put(_convert_titles(titles))
         if not digest and not earlier_id and form.validate_on_submit():
             digest = current_temp_files().below(_FOLDER).put(form.file.data.read(spreadsheet.MAX_BYTES + 1))
+            form.file.data.close()
         if digest:
             result = db.fetch(compare_provided_file, campaign_id, member_id, _read_file(form, digest))
         is_ready = result and not result.left_out and not form.problems and request.form.get("do") == "submit"

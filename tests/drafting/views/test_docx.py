@@ -16,7 +16,6 @@ from portal.drafting import working_copy
 from portal.drafting.discussion import comments, proposals
 from portal.drafting.docx.package import open_docx
 from portal.drafting.docx.reader import read_docx_edits
-from portal.drafting.docx.staging import WordUploadStore
 from portal.drafting.docx.writer import DocxMetadata, write_docx
 from portal.drafting.images import store_images
 from portal.drafting.imports.docx import read_docx
@@ -24,6 +23,7 @@ from portal.drafting.text.document import Block, BlockKind
 from portal.drafting.text.plain_text import append_to_body
 from portal.drafting.visibility import SharingMode
 from portal.lib.storage.backend import FolderBackend
+from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.lib.storage.store import FileStore
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of, submit
@@ -144,7 +144,7 @@ def test_discarded_word_upload_creates_nothing_and_is_deleted(app, scenario, rev
 
 
 def test_unconfirmed_word_upload_is_deleted_after_a_day(tmp_path):
-    uploads, at = WordUploadStore(FileStore(FolderBackend(tmp_path))), datetime.now(UTC)
+    uploads, at = PendingUploadStore(FileStore(FolderBackend(tmp_path))), datetime.now(UTC)
     digest = uploads.get_member_store(make_actor(Role.manager, member_id="a" * 32, at=at)).put(b"a file")
     assert not uploads.is_past(system_actor(at))
     later = system_actor(at + timedelta(hours=25))

@@ -12,8 +12,8 @@ from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound
 from portal.core.permissions import Role
-from portal.drafting.docx.staging import WordUploadStore
 from portal.lib.storage.backend import FolderBackend, StorageUnavailableError
+from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.lib.storage.store import ORPHAN_MIN_AGE, QUARANTINE_PERIOD, FileStore
 from portal.web import responses
 from tests.conftest import make_actor
@@ -177,12 +177,12 @@ def test_installation_stores_files_in_configured_bucket(bucket: str, tmp_path):
     assert {f"files/{object_name(exhibit)}", f"passing/{object_name(temporary)}"} <= names
     assert not (tmp_path / "files").exists()
     word_digest = (
-        WordUploadStore(installation.passing)
+        PendingUploadStore(installation.passing)
         .get_member_store(make_actor(Role.manager, member_id="a" * 32))
         .put(b"a Word file")
     )
     assert not installation.passing.is_intact(word_digest)
-    WordUploadStore(installation.passing).sweep(system_actor(NOW + timedelta(hours=30)))
+    PendingUploadStore(installation.passing).sweep(system_actor(NOW + timedelta(hours=30)))
     assert not any("word/" in entry.name for entry in installation.passing.place.names())
 
 

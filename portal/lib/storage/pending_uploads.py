@@ -1,8 +1,8 @@
-"""Temporary storage for Word uploads that await confirmation: one folder per member, kept for a day."""
+"""Temporary storage for uploads that await a confirmation or a corrected form. They are kept for a day."""
 
 from __future__ import annotations
 
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from portal.core.actor import Actor
@@ -11,8 +11,8 @@ from portal.lib.storage.store import FileStore
 UPLOAD_RETENTION: Final = timedelta(days=1)
 
 
-class WordUploadStore:
-    """The area of the temporary file store *passing* for Word uploads. Nothing else refers to these files."""
+class PendingUploadStore:
+    """The area of the temporary file store *passing* for pending uploads. No row refers to these files."""
 
     def __init__(self, passing: FileStore) -> None:
         self._files = passing.below("word")
@@ -20,6 +20,14 @@ class WordUploadStore:
     def get_member_store(self, act: Actor) -> FileStore:
         """Return the store of the actor's member. Knowing a digest does not give access to another's file."""
         return self._files.below(act.member_id or "association")
+
+    def get_person_store(self, person_id: str) -> FileStore:
+        """Return the store for the files of one user's unfinished forms."""
+        return self._files.below("forms").below(person_id)
+
+    def erase(self, person_id: str) -> None:
+        """Delete the files of one user's unfinished forms."""
+        self.get_person_store(person_id).delete_older_than(datetime.max.replace(tzinfo=UTC))
 
     def is_past(self, act: Actor) -> bool:
         """Return True if `sweep` would delete anything. Read-only."""

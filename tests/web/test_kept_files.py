@@ -1,0 +1,170 @@
+"""A chosen file waits on the server while its form is corrected or confirmed."""
+
+import io
+from datetime import UTC, datetime, timedelta
+
+import lxml.html
+import pytest
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.errors import FieldError, PassageError, UnconfirmedPassagesError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Role
+from portal.identity import service as identity
+from portal.letters import letterhead
+from portal.lib.storage.backend import FolderBackend, StorageUnavailableError
+from portal.lib.storage.pending_uploads import PendingUploadStore
+from portal.members import service as members
+from portal.web.context import SecondFactorRequiredError, SignInRequiredError
+from portal.web.form_recovery import load_saved_form
+from tests.application.small_app import client_for, submit
+from tests.identity.pages import small_app
+from tests.members.conftest import ASSOCIATION, PASSWORD, make_member
+
+PATH = "/association/letterhead"
+
+
+def run_as_system(use_case, **values):
+    return db.run(use_case, system_actor(datetime.now(UTC)), **values)
+
+
+def add_administrator(email):
+    person = run_as_system(identity.create_person, email=email, name="Aya", language="en", password=PASSWORD)
+    seat = run_as_system(members.add_seat, person_id=person.id, member_id=None, roles=[Role.administrator])
+    return person.id, seat.id
+
+
+@pytest.fixture
+def app(sqlite_database, tmp_path):
+    app = small_app(tmp_path)
+    run_as_system(members.set_association, **ASSOCIATION)
+    return app
+
+
+@pytest.fixture
+def user(app):
+    return add_administrator("aya@guild.example")
+
+
+@pytest.fixture
+def client(app, user):
+    return client_for(app, *user)
+
+
+@pytest.fixture
+def saved(monkeypatch):
+    """Return the images that each call of the use case received."""
+    calls = []
+    monkeypatch.setattr(letterhead, "update_letterhead", lambda *_, given, **__: calls.append(given))
+    return calls
+
+
+def read_tokens(response):
+    return lxml.html.fromstring(response.text).xpath("//input[@name='kept_files']/@value")
+
+
+def submit_invalid(client):
+    return submit(client, PATH, paper="papyrus", logo=(io.BytesIO(b"first"), "ロゴ.png"))
+
+
+def submit_interrupted(client, error):
+    def fail(*_, **__):
+        raise error
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(letterhead, "update_letterhead", fail)
+        return submit(client, PATH, logo=(io.BytesIO(b"first"), "logo.png"))
+
+
+def test_file_survives_errors_until_the_form_is_accepted(client, saved):
+    first = submit_invalid(client)
+    assert "Use ロゴ.png" in first.text
+    second = submit(client, PATH, paper="papyrus", kept_files=read_tokens(first))
+    response = submit(client, PATH, logo=(io.BytesIO(), ""), kept_files=read_tokens(second))
+    assert (response.status_code, saved) == (303, [{"logo": b"first"}])
+
+
+@pytest.mark.variation
+def test_kept_file_can_be_replaced_or_dropped(client, saved):
+    tokens = read_tokens(submit_invalid(client))
+    submit(client, PATH, logo=(io.BytesIO(b"second"), "other.png"), kept_files=tokens)
+    submit(client, PATH)
+    assert saved == [{"logo": b"second"}, {}]
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    "error",
+    [
+        ValidationError([FieldError("paper", msg("Choose a file."))]),
+        UnconfirmedPassagesError(
+            [PassageError("paper", msg("Choose a file."), "secret", "A secret", (), "digest")]
+        ),
+    ],
+)
+def test_file_survives_an_error_or_question_from_the_use_case(client, saved, error):
+    submit(client, PATH, kept_files=read_tokens(submit_interrupted(client, error)))
+    assert saved == [{"logo": b"first"}]
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("error", [SignInRequiredError(), SecondFactorRequiredError()])
+def test_file_survives_a_step_up_page(app, client, saved, error):
+    page = submit_interrupted(client, error).text
+    assert "Your files were not saved" not in page
+    with app.app_context():
+        form = load_saved_form(lxml.html.fromstring(page).xpath("//input[@name='kept']/@value")[0])
+    submit(client, PATH, **dict(form.fields))
+    assert saved == [{"logo": b"first"}]
+
+
+def test_kept_file_is_not_given_to_another_session(app, user, client, saved):
+    tokens = read_tokens(submit_invalid(client))
+    response = submit(client_for(app, *user), PATH, kept_files=tokens)
+    assert "ロゴ.png is no longer available" in response.text
+    assert saved == []
+
+
+@pytest.mark.variation
+def test_kept_file_is_not_given_to_another_form(client):
+    member = make_member()
+    tokens = read_tokens(submit_invalid(client))
+    assert "is no longer available" in submit(client, f"/members/{member.id}/logo", kept_files=tokens).text
+
+
+@pytest.mark.variation
+def test_expired_file_is_deleted_and_asked_for_again(app, client, saved):
+    tokens, store = read_tokens(submit_invalid(client)), app.extensions["rensho-passing"]
+    PendingUploadStore(store).sweep(system_actor(datetime.now(UTC) + timedelta(hours=25)))
+    assert list(store.place.names()) == []
+    assert "is no longer available" in submit(client, PATH, kept_files=tokens).text
+    assert saved == []
+
+
+@pytest.mark.variation
+def test_erasure_deletes_kept_files(app, user, client):
+    submit_invalid(client)
+    store, path = app.extensions["rensho-passing"], f"/people/{user[0]}/erase"
+    assert list(store.place.names())
+    colleague = client_for(app, *add_administrator("ren@guild.example"))
+    run_as_system(members.end_seat, seat_id=user[1])
+    (shown,) = lxml.html.fromstring(colleague.get(path).text).xpath("//input[@name='shown']/@value")
+    assert submit(colleague, path, shown=shown).status_code == 303
+    assert list(store.place.names()) == []
+
+
+@pytest.mark.variation
+def test_page_asks_again_if_the_file_cannot_be_kept(client, monkeypatch):
+    def fail(*_):
+        raise StorageUnavailableError("full")
+
+    monkeypatch.setattr(FolderBackend, "write", fail)
+    assert "Your files were not saved" in submit_invalid(client).text
+
+
+@pytest.mark.variation
+def test_kept_files_count_towards_the_size_limit(app, client, saved):
+    tokens = read_tokens(submit(client, PATH, paper="papyrus", logo=(io.BytesIO(b"x" * 9_000), "logo.png")))
+    app.config["MAX_CONTENT_LENGTH"] = 9_000
+    assert submit(client, PATH, kept_files=tokens).status_code == 413
