@@ -21,6 +21,11 @@ for (const form of proposals) {
   });
 }
 
+// A form marked `data-guards-changes` is unsent once any field changes. A dropped file causes no input event.
+for (const form of document.querySelectorAll("form[data-guards-changes]")) {
+  for (const type of ["input", "change"]) form.addEventListener(type, () => form.toggleAttribute("data-unsent", true));
+}
+
 window.addEventListener("submit", (event) => {
   if (!event.defaultPrevented && event.target.method !== "dialog") submitted = event.target;
 });
