@@ -113,6 +113,11 @@ export function startAutosave(form) {
     form.requestSubmit(event.submitter);
     isResubmitting = false;
   });
+  document.getElementById("word-file")?.addEventListener("submit", async (event) => {
+    if (!unsaved.size) return;
+    event.preventDefault();
+    if (await save()) event.target.submit(); // Otherwise the file would lack the latest changes.
+  });
   document.addEventListener("click", async (event) => {
     const link = event.target.closest?.("a[href]:not([target], [href^='#'])");
     if (!link || link.isContentEditable || !isPending() || event.ctrlKey || event.metaKey || event.shiftKey) return;

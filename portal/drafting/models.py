@@ -44,6 +44,8 @@ class ProposalState(StrEnum):
 PROPOSAL_TRANSITIONS: Final = {
     **{state: frozenset[ProposalState]() for state in ProposalState},
     ProposalState.open: frozenset(ProposalState) - {ProposalState.open},
+    ProposalState.accepted: frozenset({ProposalState.open}),
+    ProposalState.adapted: frozenset({ProposalState.open}),
 }
 
 
@@ -162,6 +164,16 @@ class WorkingText(Base):
     saved_by_name: Mapped[str] = mapped_column(sa.Text, comment="name shown to the next editor")
 
     __table_args__ = (sa.CheckConstraint("length(text) <= 200000", name="text_length"),)
+
+
+class ExportedText(Base):
+    """A working copy that was downloaded as a Word file. The edited file is merged from it."""
+
+    __tablename__ = "exported_text"
+
+    letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"), primary_key=True)
+    digest: Mapped[str] = mapped_column(Digest, primary_key=True, comment="the digest that the file carries")
+    document: Mapped[Any] = mapped_column(Json, comment="languages, prevails, subject, sections")
 
 
 class EditorPresence(Base):

@@ -21,6 +21,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import emails
 from portal.drafting.antitrust import holds
+from portal.drafting.discussion.discarded import reopen_discarded
 from portal.drafting.finished_pdf import NOT_EDITABLE, attach_pdf
 from portal.drafting.images import require_stored_images
 from portal.drafting.models import EditorPresence, Letter, Revision, RevisionKind, WorkingText
@@ -219,6 +220,7 @@ def publish_revision(
         raise Conflict(msg("Nothing has changed since revision %(n)s.", n=view.latest.number))
     holds.require_cleared_text(session, letter_id, document)
     require_shareable(session, view.campaign_id, "note", note, act=act)
+    reopen_discarded(session, act, letter_id)
     revision = add_revision(session, act, view, document, note=note, kind=RevisionKind.material)
     if notify:
         emails.notify_revision_published(

@@ -13,6 +13,7 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import working_copy
+from portal.drafting.discussion.discarded import reopen_discarded
 from portal.members import service as members
 from portal.members.registry.validation import get_member_row_errors
 from portal.sending.drafts import (
@@ -121,9 +122,10 @@ def publish_changes(
     Without *notify*, the caller notifies the members of both. It always tells those in *skipped_ids* about
     the revision.
     """
-    if not review.is_changed:
-        return
     letter_id = review.letter.id
+    if not review.is_changed:
+        reopen_discarded(session, act, letter_id)
+        return
     copy = working_copy.get_working_copy(session, act, letter_id=letter_id)
     versions = {language: text.version for language, text in copy.items()}
     working_copy.publish_revision(

@@ -28,6 +28,7 @@ from tests.sending.link_visitor import JANE, read_mail
 from tests.sending.review_page import site  # noqa: F401 - a fixture
 from tests.sending.test_without_mail_server import enter_server
 from tests.support.scenarios.corrections import change_recipient
+from tests.support.scenarios.shared_draft import read_form
 
 pytestmark = pytest.mark.both_databases
 
@@ -310,7 +311,8 @@ def test_name_greeting_and_address_are_corrected_together(site, method):  # noqa
         assert "will not change" not in page
         page, typed = submit_editor(vote, page), {}
     elif method == "exported file":
-        exported = site.client(vote.staff).get(f"{vote.draft}/edit?as=docx").data
+        url, values = read_form(site.client(vote.staff).get(f"{vote.draft}/edit"), "Download Word file")
+        exported = site.client(vote.staff).post(url, data=values).data
         file = io.BytesIO()
         with ZipFile(io.BytesIO(exported)) as source, ZipFile(file, "w") as target:
             for name in source.namelist():

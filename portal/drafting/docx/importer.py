@@ -48,8 +48,10 @@ def import_word_edits(
     audience: Audience,
     file_name: str,
     sender_id: str = "",
-) -> None:
-    """Create a proposal for each of *changes* and a comment for each of *comments*.
+) -> int:
+    """Create a proposal for each of *changes*, add *comments*, and return the number of new comments.
+
+    A comment that the same company has imported before is skipped.
 
     The uploader is recorded as their author, because author names in a Word file are not verified. Comments
     that staff upload are never shared, because they would appear as the association's own.
@@ -73,6 +75,14 @@ def import_word_edits(
             audience=audience,
             source=file_name,
         )
+    earlier = sa.select(models.Comment).filter_by(
+        revision_id=revision_id, member_id=sender_id or act.member_id, withdrawn_at=None
+    )
+    known = {
+        (row.language, (row.section_id, row.block_id), row.quote, *row.text.split())
+        for row in session.scalars(earlier.where(models.Comment.source != ""))
+    }
+    comments = [c for c in comments if (c.language, c.place, c.quoted, *c.text.split()) not in known]
     for item in comments:
         comment = discussion_comments.add_comment(
             session,
@@ -89,3 +99,4 @@ def import_word_edits(
     for model in (models.Proposal, models.Comment) if sender_id else ():
         rows = sa.update(model).where(model.id.in_([view.id for view in created]))
         session.execute(rows.values(member_id=sender_id, written_by=None, written_by_name=""))
+    return len(comments)

@@ -26,6 +26,8 @@ URL_ATTRIBUTE: Final = "url"
 
 DIGEST_NAME: Final = "Rensho digest"
 """The custom document property that holds the digest of the exported revision."""
+SUBJECT_STYLE_NAME: Final = "Rensho subject style "
+"""With a language, the custom document property that holds the style of its subject."""
 
 APPENDIX_STYLE: Final = "AppendixHeading"
 """The id of the style of an appendix's heading, without its level."""

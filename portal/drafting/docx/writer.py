@@ -24,6 +24,7 @@ from portal.drafting.docx.structure import (
     CUSTOM,
     DIGEST_NAME,
     RELATIONS,
+    SUBJECT_STYLE_NAME,
     VALUES,
     PassageKind,
     R,
@@ -204,6 +205,7 @@ def _build_custom_properties(document: Document, metadata: DocxMetadata) -> Any:
         "Rensho letter": str(metadata.letter),
         "Rensho revision": str(metadata.revision),
         DIGEST_NAME: document.digest,
+        **{SUBJECT_STYLE_NAME + code: style.value for code, style in document.subject_style.items()},
     }
     return maker.Properties(
         *(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import dropwhile, takewhile
@@ -57,10 +57,12 @@ _METADATA_OR_END: Final = re.compile(rb"\xff[\xe0-\xef\xfe\xd9]")
 class WordBody(Body):
     """The content of a Word file.
 
-    If Rensho exported the file, ``languages`` maps the index of each subject in ``entries`` to its language.
+    If Rensho exported the file, ``languages`` maps the index of each subject in ``entries`` to its language,
+    and ``properties`` has the file's document properties.
     """
 
     languages: dict[int, str] = field(default_factory=dict)
+    properties: Mapping[str, str] = field(default_factory=dict)
     image_count: int = 0
     """The number of images in the current language, including unusable ones."""
 
@@ -69,7 +71,7 @@ class WordBody(Body):
 def read_docx(file: DocxParts) -> WordBody:
     """Return a Word file's headings, blocks and losses. Raises `ValidationError` if too long."""
     stream, reader = read_char_stream(file, {})
-    body, is_export = WordBody(), get_source_digest(file) is not None
+    body, is_export = WordBody(properties=file.about), get_source_digest(file) is not None
     language = detect_language("".join(char.text for char in stream))
     accepted = [char for char in stream if char.state is not ChangeState.gone]
     paragraphs = list(_iter_paragraphs(accepted if is_export else _resolve_notes(accepted, file, body)))

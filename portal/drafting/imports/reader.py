@@ -13,6 +13,7 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.drafting.docx.deadlines import split_deadline_mark
 from portal.drafting.docx.package import MAX_BYTES, make_file_error, open_docx
+from portal.drafting.docx.structure import DIGEST_NAME, SUBJECT_STYLE_NAME
 from portal.drafting.finished_pdf import build_pdf_document
 from portal.drafting.imports.assembly import LetterParts, find_letter_parts
 from portal.drafting.imports.comparison import record_differences
@@ -66,7 +67,7 @@ class ImportedLetter:
     that was typed as a signatory. ``needs_review`` is true if any text was moved or removed. ``images`` maps
     the digest of each image file to the bytes to store. ``stationery`` has the removed headers and footers
     that hold only contact details. ``edited_addresses`` has the address blocks of an exported file that were
-    changed in Word.
+    changed in Word, and ``source_digest`` identifies the text that it was exported from.
 
     A finished PDF has ``pdf``, and its one text holds only a subject. ``confirm_changes`` means that the user
     accepted the pages that cleaning changed.
@@ -84,6 +85,7 @@ class ImportedLetter:
     confirm_changes: bool = False
     stationery: tuple[str, ...] = ()
     edited_addresses: tuple[str, ...] = ()
+    source_digest: str = ""
 
     def to_document(self, default_subject: str) -> Document:
         """Return the document, which may still have errors. Its first language prevails."""
@@ -249,6 +251,7 @@ def build_letter(
         ),
         images=images,
         edited_addresses=tuple(text for loss, text in body.losses if loss is Loss.recipient),
+        source_digest=body.properties.get(DIGEST_NAME, "") if isinstance(body, WordBody) else "",
     )
 
 
@@ -271,7 +274,9 @@ def _split_export(body: WordBody) -> Iterator[tuple[str, ParsedText]]:
     for start, end in pairwise([*body.languages, len(body.entries)]):
         subject, *entries = body.entries[start:end]
         fitted = number_demands(fit_to_model(entries, body, rank_headings=False))
-        yield body.languages[start], ParsedText(subject.text, build_sections(fitted))
+        name = body.properties.get(SUBJECT_STYLE_NAME + body.languages[start])
+        style = next((style for style in SubjectStyle if style == name), None)
+        yield body.languages[start], ParsedText(subject.text, build_sections(fitted), style)
 
 
 def fit_to_model(entries: Sequence[Entry], body: Body, *, rank_headings: bool = True) -> list[Entry]:

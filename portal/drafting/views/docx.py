@@ -152,9 +152,12 @@ def _render_page(act: Actor, revision: RevisionView, form: WordUploadForm) -> st
     """Render the upload form, or the preview if a file has been uploaded."""
     letter = db.read(service.get_letter, act, letter_id=revision.letter_id)
     file, result, problems = request.args.get("file", ""), None, form.problems
+    source_digest = None
     if file and not problems:
         try:
-            result = _read_upload(revision, get_upload_store().get(f"sha256:{file}"))
+            parts = package.open_docx(get_upload_store().get(f"sha256:{file}"))
+            result = reader.read_docx_edits(parts, revision.document, revision.number)
+            source_digest = reader.get_source_digest(parts)
         except NotFound:
             problems = (FieldError("file", msg("The file is no longer available. Upload it again.")),)
     rules = get_letter_rules(revision.letter_id)
@@ -170,6 +173,7 @@ def _render_page(act: Actor, revision: RevisionView, form: WordUploadForm) -> st
         form=form,
         problems=problems,
         reading=result,
+        is_other_text=source_digest not in {None, revision.digest},
         comments=comments,
         rules=rules,
         import_form=import_form,
@@ -202,7 +206,7 @@ def take_word(revision_id: str) -> ResponseReturnValue:
     changes = [change for number, change in enumerate(result.changes) if f"change-{number}" in selected]
     found = importer.list_comments(result, revision.document.prevails, act.language)
     comments = [comment for number, comment in enumerate(found) if f"comment-{number}" in selected]
-    db.run(
+    added = db.run(
         importer.import_word_edits,
         act,
         revision_id=revision_id,
@@ -213,7 +217,7 @@ def take_word(revision_id: str) -> ResponseReturnValue:
         sender_id=form.sender.data,
     )
     get_upload_store().remove(digest)
-    message = msg("Proposals added: %(n)s. Comments added: %(m)s.", n=len(changes), m=len(comments))
+    message = msg("Proposals added: %(n)s. Comments added: %(m)s.", n=len(changes), m=added)
     return flash_and_redirect(message, ".discussion", letter_id=revision.letter_id)
 
 

@@ -20,7 +20,10 @@ from portal.core.i18n.messages import msg
 from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
 from portal.drafting import images, service, working_copy
+from portal.drafting.discussion import discarded
+from portal.drafting.discussion.passages import get_language_text
 from portal.drafting.docx.package import make_file_error
+from portal.drafting.exported_texts import export_working_copy, find_exported_text
 from portal.drafting.forms.letters import build_edit_form, list_language_choices
 from portal.drafting.imports.comparison import record_differences
 from portal.drafting.imports.html import read_html
@@ -61,12 +64,23 @@ def edit(letter_id: str) -> ResponseReturnValue:
     other_editors = db.run(working_copy.record_presence, act, letter_id=letter_id)
     if is_polling_request():
         return render_template("drafting/beside.html", letter=view, other_editors=other_editors)
-    if view.is_issued and (request.method == "POST" or request.args.get("as") != "docx"):
+    if request.method == "POST" and request.args.get("as") == "docx":
+        return _download_word_file(act, view)
+    if view.is_issued:
         return _refuse_issued(view)
     # An editor that was opened before the PDF was uploaded gets the usual conflict, and keeps its text.
     if view.pdf_file and not any(name.startswith("text_") for name in request.form):
         return edit_pdf_letter(view, view.pdf_file)
     return _edit_text(act, view, other_editors)
+
+
+def _download_word_file(act: Actor, view: LetterView) -> ResponseReturnValue:
+    """Send the saved text as a Word file, or return to the editor, which lists its errors."""
+    try:
+        document = db.run(export_working_copy, act, letter_id=view.id)
+    except ValidationError:
+        return redirect(url_for(".edit", letter_id=view.id), 303)
+    return send_word_file(view, document)
 
 
 def _refuse_issued(view: LetterView) -> ResponseReturnValue:
@@ -85,8 +99,6 @@ def _edit_text(
     context: dict[str, Any] = {}
     if request.method == "GET":
         context = _load_into_form(view, form)
-        if request.args.get("as") == "docx" and not context["problems"]:
-            return send_word_file(view, db.read(working_copy.parse_working_copy, act, letter_id=view.id))
     elif "preview" in request.form:
         context["preview"] = {
             code: _build_preview(form[f"text_{code}"].data or "") for code in view.languages
@@ -110,9 +122,9 @@ def _edit_text(
     }
     choices = list_language_choices(view.languages)
     page = render_template("drafting/edit.html", letter=view, form=form, language_choices=choices, **context)
-    return page, 409 if {"clash", "has_conflicts"} & set(context) else 422 if form.errors or context.get(
-        "rejected"
-    ) else 200
+    return page, 409 if {"clash", "has_conflicts", "undone"} & set(
+        context
+    ) else 422 if form.errors or context.get("rejected") else 200
 
 
 def _require_same_languages(view: LetterView) -> None:
@@ -190,7 +202,10 @@ def _keep_subject(view: LetterView, form: Any, imported: ImportedLetter) -> Impo
 
 
 def _import_into_form(view: LetterView, form: Any, imported: ImportedLetter) -> dict[str, Any]:
-    """Replace the form's text with the uploaded file's, without saving. Raises `ValidationError`."""
+    """Merge the uploaded file into the form's text, without saving. Raises `ValidationError`.
+
+    The file replaces the text instead if the text that it was exported from is unknown.
+    """
     texts = dict(imported.texts)
     if len(texts) == len(view.languages) == 1:
         texts = dict(zip(view.languages, texts.values(), strict=True))
@@ -201,24 +216,29 @@ def _import_into_form(view: LetterView, form: Any, imported: ImportedLetter) -> 
         )
         raise make_file_error(message)
     _save_images(imported.images.values())
-    for code, text in texts.items():
+    base, merged = db.fetch(find_exported_text, view.id, imported.source_digest), {}
+    for (code, text), exported_as in zip(texts.items(), imported.texts, strict=True):
         field = form[f"text_{code}"]
         current = plain_text.SourceParser(field.data or "").text
         subject, style = text.subject or current.subject, text.subject_style
-        # A corrected file must not undo how members were shown the same subject.
-        if style is None or (view.latest and subject == current.subject):
+        # A corrected file must not undo how members were shown the same subject, and Word cannot change it.
+        if style is None or base or (view.latest and subject == current.subject):
             style = current.subject_style
-        merged = replace(text, subject=subject, subject_style=style)
-        field.data = plain_text.remove_ids(plain_text.text_to_source(merged, code))
+        source = plain_text.text_to_source(replace(text, subject=subject, subject_style=style), code)
+        if base and exported_as in base.languages:
+            original = replace(get_language_text(base, exported_as), subject_style=style)
+            sources = plain_text.text_to_source(original, code), field.data or "", source
+            merged[code] = merge.merge_texts(*map(plain_text.remove_ids, sources), by_word=True)
+        field.data = merged[code].text if code in merged else plain_text.remove_ids(source)
     imported = form.import_recipient(imported, load_addressee(view))
     form.hold_report(imported, replaces_text=len(texts) == len(view.languages))
-    # The file may predate accepted proposals or a colleague's edits, which Review's redline cannot show.
-    copy = db.read(working_copy.get_working_copy, current_actor(), letter_id=view.id)
-    replaced = {
-        code: merge.list_changed_passages(plain_text.remove_ids(copy[code].text), form[f"text_{code}"].data)
-        for code in texts
+    is_replaced = len(merged) < len(texts) or request.form.get("unsaved_import") == "replaced"
+    context = {
+        "imported": "replaced" if is_replaced else "merged",
+        "notices": imported.notices,
+        "merged": merged,
     }
-    return {"imported": True, "notices": imported.notices, "replaced": replaced}
+    return context | ({"has_conflicts": True} if any(result.touching for result in merged.values()) else {})
 
 
 def _add_image_to_form(view: LetterView, form: Any) -> dict[str, Any]:
@@ -266,6 +286,10 @@ def _merge_and_save(act: Actor, view: LetterView, form: Any) -> dict[str, Any]:
     merged = _merge_into_form(view, form, is_unasked=True) if may_merge else {}
     if any(result.touching for result in merged.values()):
         return {"merged": merged, "has_conflicts": True}
+    if request.form.get("unsaved_import") == "replaced" and "discard_accepted" not in request.form:
+        sources = {code: form[f"text_{code}"].data or "" for code in view.languages}
+        if undone := db.fetch(discarded.list_undone_wordings, view.id, sources):
+            return {"undone": undone}
     failure = _try_save(act, view, form)
     if merged and not failure:
         flash_message(msg("The draft also has the changes that were saved while you were editing."))
@@ -314,11 +338,13 @@ def _save_edited(act: Actor, view: LetterView, form: Any) -> None:
     for choice in request.form.getlist("replace"):  # Overwrite, chosen by a user who saw both texts.
         code, _, version = choice.rpartition(":")
         versions |= {code: parse_form_number(version)} if version else {}
-    report = form.read_report()
+    report, is_autosave = form.read_report(), is_autosave_request()
 
     def save(session: Session, act: Actor) -> dict[str, WorkingCopyText]:
         form.save_recipient(session, act, view.campaign_id)
         copy = working_copy.save_texts(session, act, letter_id=view.id, texts=texts, versions=versions)
+        if not is_autosave:  # A pause between cutting a paragraph and pasting it discards nothing.
+            discarded.reopen_discarded(session, act, view.id)
         if any(report.values()):
             record_import(session, act, letter_id=view.id, **report)
         return copy

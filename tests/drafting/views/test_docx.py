@@ -175,7 +175,9 @@ def test_editor_downloads_the_unpublished_text_or_shows_its_errors(app, scenario
         letter = {"letter_id": scenario.letter_id}
         versions = {"en": db.read(working_copy.get_working_copy, scenario.staff, **letter)["en"].version}
         db.run(working_copy.save_texts, scenario.staff, **letter, texts={"en": text}, versions=versions)
-        return client_of(app, scenario.staff).get(f"/drafts/{scenario.letter_id}/edit?as=docx")
+        staff = client_of(app, scenario.staff)
+        url, values = read_form(staff.get(f"/drafts/{scenario.letter_id}/edit"), "Download Word file")
+        return staff.post(url, data=values, follow_redirects=True)
 
     xml = read_part(save_and_download("# Fees\n\nReply by noon.").data, "word/document.xml")
     assert b"Reply by noon." in xml

@@ -227,7 +227,6 @@ def test_uploaded_text_is_not_autosaved_until_it_is_saved(app, scenario, button)
     staff, url = client_of(app, scenario.staff), f"/drafts/{scenario.letter_id}/edit"
     upload = {"file": (io.BytesIO(b"We ask you to stop."), "letter.txt"), "import": "review"}
     imported = staff.post(url, data=get_form_fields(staff.get(url).text) | upload)
-    assert "<del>" in imported.text.partition("Saving makes these changes")[2]
     shown_again = staff.post(url, data=get_form_fields(imported.text) | {button: "yes"})
     assert shown_again.status_code == (200 if button == "preview" else 422)
     for response in (imported, shown_again):

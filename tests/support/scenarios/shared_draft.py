@@ -1,5 +1,9 @@
 """Staff and companies who work on one draft through its pages."""
 
+import io
+from dataclasses import replace
+from datetime import UTC, datetime
+
 import lxml.html
 
 from portal import db
@@ -9,6 +13,7 @@ from portal.drafting.discussion import proposals
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
 from tests.application.small_app import client_of
+from tests.drafting.docx.word_editor import WordSimulator
 from tests.support.signing import read_submission
 
 
@@ -51,14 +56,49 @@ class SharedDraft:
         for old, new in replacements.items():
             values["en-text"] = values["en-text"].replace(old, new)
         assert client.post(url, data=values | {"en-kind": kind}).status_code == 303
-        listed = db.read(proposals.list_proposals, self.scenario.staff, revision_id=self.revision.id)
-        return f"/proposals/{listed[-1].id}"
+        return f"/proposals/{self.list_proposals()[-1].id}"
 
     def decide(self, url, **fields):
         """Submit the form for *url* in the list of comments."""
         page = lxml.html.fromstring(self.staff.get(f"{self.path}/comments").text)
         _, values = read_submission(page.xpath("//form[@action=$url]//button", url=url)[0])
         return self.staff.post(url, data=values | fields)
+
+    def download(self, client=None):
+        """Download the working copy from the editor, and open it in Word."""
+        client = client or self.staff
+        url, values = read_form(client.get(f"{self.path}/edit"), "Download Word file")
+        return WordSimulator(client.post(url, data=values).data)
+
+    def upload(self, data, client=None, name="letter.docx"):
+        """Upload a file in the editor, and return the page that shows its unsaved text."""
+        client = client or self.staff
+        url, values = read_form(client.get(f"{self.path}/edit"), "Upload file")
+        return client.post(url, data=values | {"file": (io.BytesIO(data), name)})
+
+    def preview_word_file(self, data, company=0):
+        """Upload a Word file as a company, and return the page that lists its changes."""
+        client = self.companies[company]
+        url, values = read_form(client.get(f"/revisions/{self.revision.id}/word"), "Preview changes")
+        return client.post(
+            url, data=values | {"file": (io.BytesIO(data), "edits.docx")}, follow_redirects=True
+        )
+
+    def propose_word_file(self, data, company=0):
+        """Upload a Word file as a company, and submit the items that are selected by default."""
+        preview = self.preview_word_file(data, company)
+        url, values = read_form(preview, "Submit selected items")
+        selected = lxml.html.fromstring(preview.text).xpath("//input[@name='take'][@checked]/@value")
+        return self.companies[company].post(url, data=values | {"take": selected}, follow_redirects=True)
+
+    def list_proposals(self):
+        return db.read(proposals.list_proposals, self.scenario.staff, revision_id=self.revision.id)
+
+    def publish(self):
+        arguments = {"letter_id": self.id, "versions": {"en": self._load_copy().version}, "note": "Revised."}
+        act = replace(self.scenario.staff, at=datetime.now(UTC))
+        revision = db.run(working_copy.publish_revision, act, **arguments)
+        self.revision = db.fetch(drafting.load_revision, revision.id)
 
     def submit(self, page, label, field="text", old="", new=""):
         """Replace *old* in a field of the open *page*, and press *label*."""

@@ -1,0 +1,102 @@
+"""Find and reopen accepted proposals whose wording a later edit has discarded. The caller checks access."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from itertools import groupby
+
+import sqlalchemy as sa
+from rapidfuzz.distance import Levenshtein
+from sqlalchemy.orm import Session
+
+from portal.audit import log
+from portal.core.actor import Actor
+from portal.core.i18n.messages import msg
+from portal.core.state_machine import transition
+from portal.drafting import service
+from portal.drafting.discussion.passages import get_language_text
+from portal.drafting.discussion.proposal_queries import change_from_json, get_source_after_change
+from portal.drafting.models import PROPOSAL_TRANSITIONS, Proposal, ProposalState, WorkingText
+from portal.drafting.text.alignment import MIN_SIMILARITY
+from portal.drafting.text.blocks import list_entries
+from portal.drafting.text.edits import ChangeKind, get_passage_source
+from portal.drafting.text.plain_text import ParsedText, SourceParser
+from portal.drafting.text.sentences import split_sentences
+
+
+def list_undone_wordings(session: Session, letter_id: str, sources: Mapping[str, str]) -> list[str]:
+    """Return the sentences of the accepted changes that saving *sources*, by language, would discard."""
+    already = dict(_find_discarded(session, letter_id, _load_sources(session, letter_id)))
+    return [wording for row, wording in _find_discarded(session, letter_id, sources) if row not in already]
+
+
+def reopen_discarded(session: Session, act: Actor, letter_id: str) -> None:
+    """Reopen the accepted proposals whose change left the working copy before it reached a revision."""
+    latest = service.lock_letter(session, letter_id).latest
+    for row, _wording in list(_find_discarded(session, letter_id, _load_sources(session, letter_id))):
+        if latest and row.decided_at and row.decided_at >= latest.published_at:
+            row.state = transition(PROPOSAL_TRANSITIONS, row.state, ProposalState.open, msg("The proposal"))
+            row.decided_at = row.decided_by = row.taken = None
+            row.decided_by_name = row.answer = ""
+            log.append(session, act, "drafting:proposal:reopened", row.id, {"letter": letter_id})
+
+
+def _load_sources(session: Session, letter_id: str) -> dict[str, str]:
+    rows = session.scalars(sa.select(WorkingText).filter_by(letter_id=letter_id))
+    return {row.language: row.text for row in rows}
+
+
+def _find_discarded(
+    session: Session, letter_id: str, sources: Mapping[str, str]
+) -> Iterator[tuple[Proposal, str]]:
+    """Yield each accepted proposal that *sources* lack, with the sentences that it added or else deleted."""
+    query = sa.select(Proposal).where(
+        Proposal.letter_id == letter_id,
+        Proposal.language.in_(sources),
+        Proposal.state.in_((ProposalState.accepted, ProposalState.adapted)),
+    )
+    rows = session.scalars(query.order_by(Proposal.revision_id, Proposal.language, Proposal.id)).all()
+    for (revision_id, language), group in groupby(rows, lambda row: (row.revision_id, row.language)):
+        published = get_language_text(service.load_revision(session, revision_id).document, language)
+        original, current = _list_sentences(published), _list_sentences(SourceParser(sources[language]).text)
+        edits = {row: _compare_passage(row, published) for row in group}
+        carried = {sentence for added, _deleted in edits.values() for sentence in added}  # Splits and joins.
+        for row, (added, deleted) in edits.items():
+            if new := added - original:
+                if not (new & current or any(_is_reworded(one, current - original, original) for one in new)):
+                    yield row, " … ".join(sorted(new))
+            elif (gone := deleted - carried) and gone <= current:
+                yield row, " … ".join(sorted(gone))
+
+
+def _compare_passage(row: Proposal, published: ParsedText) -> tuple[set[str], set[str]]:
+    """Return the sentences that a proposal added to its passage, and those that it deleted."""
+    change = change_from_json(row.change)
+    if change.kind is ChangeKind.move:
+        return set(), set()
+    before = "" if change.kind is ChangeKind.insert else get_passage_source(published, change.place) or ""
+    if row.state is ProposalState.adapted:
+        after = [row.taken or ""]
+    elif change.kind is ChangeKind.insert:
+        after = [block.text for block in change.new_blocks]
+    else:
+        after = [get_source_after_change(published, change)]
+    old, new = _split([before]), _split(after)
+    return new - old, old - new
+
+
+def _is_reworded(sentence: str, candidates: Iterable[str], original: Collection[str]) -> bool:
+    """Return True if a candidate derives from *sentence*, rather than from one in the *original* text."""
+    return any(
+        all(Levenshtein.distance(sentence, new) < Levenshtein.distance(old, new) for old in original)
+        for new in candidates
+        if sentence in new or Levenshtein.normalized_similarity(sentence, new) >= MIN_SIMILARITY
+    )
+
+
+def _list_sentences(text: ParsedText) -> set[str]:
+    return _split([text.subject, *(entry.text for entry in list_entries(text.sections))])
+
+
+def _split(sources: Iterable[str]) -> set[str]:
+    return {part.strip() for source in sources for part in split_sentences(source)} - {""}

@@ -1,0 +1,183 @@
+"""However staff and members interleave their work on a draft, no sentence is lost, doubled or smuggled in."""
+
+import re
+from collections import Counter
+from contextlib import suppress
+from dataclasses import dataclass
+from itertools import count
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from portal import db
+from portal.core.errors import Conflict
+from portal.identity import service as identity
+from tests.application.small_app import client_with_new_seat
+from tests.conftest import make_actor
+from tests.drafting.docx.word_editor import WordSimulator
+from tests.signoffs.scenario import STAFF, build_scenario
+from tests.support.scenarios.shared_draft import SharedDraft, read_form
+from tests.support.tiers import SOAK
+
+PARAGRAPHS = (
+    "Ferries pay 11 pounds for each berth. The survey took 12 weeks. Nobody asked our 13 members.",
+    "We ask you to wait for 14 months. Publish all 15 reports on dredging.",
+    "About 16 jobs depend on the north quay. Reply within 17 days.",
+)
+ADDITIONS = ("Storms closed the lock {} times.", "Only {} cranes still work.", "Pilots charge {} guineas.")
+ACTIONS = ("save", "return_file", "propose", "propose_in_word", "accept", "accept", "reject", "publish")
+STEPS = st.tuples(
+    st.sampled_from(ACTIONS),
+    st.integers(0, 1),
+    st.sampled_from(("reword", "split", "join", "add", "delete")),
+    st.integers(0, 41),
+)
+
+
+def list_sentences(text):
+    return re.findall(r"[A-Z][^.\n{]*\.", text)
+
+
+def read_body(word):
+    return "\n".join(word.texts()).partition("Fees\n")[2]
+
+
+@dataclass
+class Edit:
+    """A change to a text, and the sentences that it removes and adds."""
+
+    kind: str
+    sentence: str
+    removed: tuple[str, ...] = ()
+    added: tuple[str, ...] = ()
+
+    def apply_to_source(self, source):
+        old, new = {
+            "reword": (self.sentence, "".join(self.added)),
+            "split": (f"{self.sentence} ", f"{self.sentence}\n\n"),
+            "join": (f"{self.sentence}\n\n", f"{self.sentence} "),
+            "add": (self.sentence, "\n\n".join([self.sentence, *self.added])),
+            "delete": (f"{self.sentence} ", ""),
+        }[self.kind]
+        return source.replace(old, new)
+
+    def apply_in_word(self, word):
+        paragraph = word.find(self.sentence)
+        end = word.live(paragraph).index(self.sentence) + len(self.sentence)
+        if self.kind == "reword":
+            word.replace(*(re.search(r" \d+ ", text)[0] for text in (self.sentence, *self.added)))
+        elif self.kind == "split":
+            word.enter(paragraph, end + 1)
+        elif self.kind == "join":
+            word.type(paragraph, end, " ")
+            word.join(paragraph)
+        elif self.kind == "add":
+            word.add(paragraph, *self.added)
+        else:
+            word.delete(paragraph, end - len(self.sentence), end + 1)
+        return word.save()
+
+
+class Team:
+    """Two staff and two members. Each of the staff has an editor and a Word file open, which grow stale.
+
+    A user who is shown a conflict gives up the edit. ``expected`` holds what was saved or accepted.
+    """
+
+    def __init__(self, draft, colleague):
+        self.draft, self.staff = draft.start(*PARAGRAPHS), (draft.staff, colleague)
+        self.expected, self.numbers, self.proposed = set(list_sentences(draft.text)), count(100), {}
+        self.editors = [client.get(f"{draft.path}/edit") for client in self.staff]
+        self.files = [draft.download(client) for client in self.staff]
+
+    def choose_edit(self, text, kind, pick):
+        paragraphs = [found for line in text.splitlines() if (found := list_sentences(line))]
+        inner = [sentence for paragraph in paragraphs for sentence in paragraph[:-1]]
+        last = [paragraph[-1] for paragraph in paragraphs]
+        choices = {"reword": inner + last, "split": inner, "delete": inner, "join": last[:-1], "add": last}[
+            kind
+        ]
+        if not choices:
+            return self.choose_edit(text, "reword", pick)
+        sentence, number = choices[pick % len(choices)], next(self.numbers)
+        added = {
+            "reword": (re.sub(r"\d+", str(number), sentence),),
+            "add": (ADDITIONS[number % len(ADDITIONS)].format(number),),
+        }
+        return Edit(kind, sentence, (sentence,) if kind in {"reword", "delete"} else (), added.get(kind, ()))
+
+    def record(self, edit):
+        self.expected = self.expected.difference(edit.removed).union(edit.added)
+
+    def save(self, who, kind, pick):
+        url, values = read_form(self.editors[who], "Save")
+        source = values["text_en"].replace("\r\n", "\n")
+        edit = self.choose_edit(source, kind, pick)
+        response = self.staff[who].post(url, data=values | {"text_en": edit.apply_to_source(source)})
+        assert response.status_code in {303, 409}
+        if response.status_code == 303:
+            self.record(edit)
+        self.editors[who] = self.staff[who].get(url)
+
+    def return_file(self, who, kind, pick):
+        client, word = self.staff[who], self.files[who]
+        edit = self.choose_edit(read_body(word), kind, pick)
+        page = self.draft.upload(edit.apply_in_word(word), client)
+        assert page.status_code in {200, 409}
+        if page.status_code == 200:
+            url, values = read_form(page, "Save")
+            assert client.post(url, data=values).status_code == 303
+            self.record(edit)
+        self.files[who] = self.draft.download(client)
+
+    def propose(self, who, _kind, pick):
+        blocks = list(self.draft.revision.document.iter_blocks("en"))
+        number = pick % len(blocks)
+        edit = self.choose_edit(blocks[number].text, "reword", pick // len(blocks))
+        url = self.draft.propose({edit.sentence: edit.added[0]}, company=who, paragraph=number)
+        self.proposed[url.removeprefix("/proposals/")] = edit
+
+    def propose_in_word(self, who, kind, pick):
+        word = WordSimulator(self.draft.companies[who].get(f"/revisions/{self.draft.revision.id}.docx").data)
+        edit = self.choose_edit(read_body(word), kind, pick)
+        self.draft.propose_word_file(edit.apply_in_word(word), who)
+        self.proposed = {proposal.id: edit for proposal in self.draft.list_proposals()} | self.proposed
+
+    def accept(self, who, _kind, pick, decision="accept"):
+        if ids := [proposal.id for proposal in self.draft.list_proposals() if proposal.is_open]:
+            chosen = ids[pick % len(ids)]
+            token = read_form(self.editors[who], "Save")[1]
+            values = {name: value for name, value in token.items() if name in {"csrf_token", "acting_seat"}}
+            response = self.staff[who].post(
+                f"/proposals/{chosen}/{decision}", data=values | {"reason": "No."}
+            )
+            assert response.status_code in {303, 409}
+            if any(item.id == chosen and item.state == "accepted" for item in self.draft.list_proposals()):
+                self.record(self.proposed[chosen])
+
+    def reject(self, who, kind, pick):
+        self.accept(who, kind, pick, "decline")
+
+    def publish(self, *_choices):
+        with suppress(Conflict):  # Nothing has changed.
+            self.draft.publish()
+
+
+@pytest.fixture
+def users(app):
+    scenario = build_scenario(2)
+    person = db.run(
+        identity.create_person, scenario.staff, name="Ida Quay", email="ida@guild.example", language="en"
+    )
+    return SharedDraft(app, scenario), client_with_new_seat(app, make_actor(*STAFF, person_id=person.id))
+
+
+@pytest.mark.variation
+@settings(max_examples=300 if SOAK else 6)
+@given(st.lists(STEPS, min_size=14, max_size=24))
+def test_draft_has_each_saved_or_accepted_sentence_once_and_no_other(users, steps):
+    team = Team(*users)
+    for action, *choices in steps:
+        getattr(team, action)(*choices)
+        assert Counter(list_sentences(team.draft.text)) == Counter(team.expected), (action, team.draft.text)

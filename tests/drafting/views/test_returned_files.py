@@ -1,0 +1,126 @@
+"""A Word file that staff upload in the editor is merged, and no accepted proposal is discarded silently."""
+
+import pytest
+
+from portal.drafting.imports.reader import import_file
+from tests.drafting.docx.word_editor import WordSimulator
+from tests.drafting.letters import export_to_word
+from tests.signoffs.scenario import build_scenario
+from tests.support.scenarios.shared_draft import SharedDraft
+
+FEES, ARCHIVES = "We ask you to defer the fees until June.", "They would close 12 archives."
+
+
+@pytest.fixture
+def draft(app):
+    return SharedDraft(app, build_scenario(2)).start(FEES, ARCHIVES)
+
+
+def accept_december(draft):
+    assert draft.decide(draft.propose({"June": "December"}) + "/accept").status_code == 303
+
+
+def edit(draft, old, new):
+    page = draft.staff.get(f"{draft.path}/edit")
+    assert draft.submit(page, "Save", "text_en", old, new).status_code == 303
+
+
+def list_states(draft):
+    return [proposal.state for proposal in draft.list_proposals()]
+
+
+def download_revision(draft):
+    return WordSimulator(draft.staff.get(f"/revisions/{draft.revision.id}.docx").data)
+
+
+@pytest.mark.parametrize("source", ["editor", pytest.param("revision", marks=pytest.mark.variation)])
+def test_returned_file_keeps_changes_made_since_it_was_downloaded(draft, source):
+    edit(draft, "archives.", "archives. Reply soon.")
+    word = draft.download() if source == "editor" else download_revision(draft)
+    edit(draft, "soon", "today")
+    accept_december(draft)
+    word.replace("12", "14")
+    assert draft.submit(draft.upload(word.save()), "Save").status_code == 303
+    assert "until December.\n\nThey would close 14 archives. Reply today." in draft.text
+    assert list_states(draft) == ["accepted"]
+
+
+@pytest.mark.variation
+def test_returned_file_that_changes_an_accepted_sentence_is_a_conflict(draft):
+    word = draft.download()
+    accept_december(draft)
+    word.replace("June", "July")
+    page = draft.upload(word.save())
+    assert (page.status_code, "conflicting edits" in page.text) == (409, True)
+    assert "July" not in draft.text
+
+
+@pytest.mark.parametrize("month", ["June", pytest.param("June 1", marks=pytest.mark.variation)])
+def test_unknown_file_undoes_an_accepted_proposal_only_after_a_question(draft, month):
+    accept_december(draft)
+    text = f"{FEES}\n\n{ARCHIVES}".replace("June", month)
+    question = draft.submit(draft.upload(text.encode(), name="letter.txt"), "Save")
+    assert question.status_code == 409
+    assert "until December." in question.text
+    assert "December" in draft.text
+    assert draft.submit(question, "Discard these changes and save").status_code == 303
+    assert "December" not in draft.text
+    assert list_states(draft) == ["open"]
+
+
+@pytest.mark.variation
+def test_unknown_file_with_the_accepted_wording_is_saved_without_a_question(draft):
+    accept_december(draft)
+    page = draft.upload(FEES.replace("June", "December 1").encode(), name="letter.txt")
+    assert draft.submit(page, "Save").status_code == 303
+    assert list_states(draft) == ["accepted"]
+
+
+@pytest.mark.variation
+def test_autosaved_reversal_reopens_the_proposal_on_publishing(draft):
+    accept_december(draft)
+    draft.staff.environ_base["HTTP_HX_REQUEST"] = "true"
+    draft.submit(draft.staff.get(f"{draft.path}/edit"), "Save", "text_en", "December.", "June. Act now.")
+    assert list_states(draft) == ["accepted"], "the user may still be typing"
+    draft.publish()
+    assert list_states(draft) == ["open"]
+
+
+@pytest.mark.variation
+def test_restored_paragraph_reopens_its_deletion(draft):
+    draft.decide(draft.propose({}, paragraph=1, kind="remove") + "/accept")
+    edit(draft, "June.", f"June.\n\n{ARCHIVES}")
+    assert list_states(draft) == ["open"]
+
+
+@pytest.mark.variation
+def test_proposal_that_reached_a_revision_stays_accepted(draft):
+    accept_december(draft)
+    draft.publish()
+    edit(draft, "December", "June")
+    assert list_states(draft) == ["accepted"]
+
+
+@pytest.mark.variation
+def test_changes_in_another_letters_file_are_not_selected(draft):
+    other = download_revision(draft).save()
+    draft.start(FEES, "They would close 30 libraries.")
+    assert "another letter or draft" in draft.preview_word_file(other).text
+    draft.propose_word_file(other)
+    assert list_states(draft) == []
+
+
+@pytest.mark.variation
+def test_file_that_is_uploaded_again_adds_only_its_new_comments(draft):
+    word = download_revision(draft)
+    word.remark("June", "Too late.")
+    draft.propose_word_file(word.save())
+    word.remark("archives", "Which ones?")
+    assert "Comments added: 1." in draft.propose_word_file(word.save()).text
+    assert "Comments added: 2." in draft.propose_word_file(word.save(), company=1).text
+
+
+@pytest.mark.variation
+def test_subject_style_survives_export_and_import(draft):
+    imported = import_file(export_to_word(draft.revision.document), "letter.docx")
+    assert imported.texts["en"].subject_style == "plain"
