@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from typing import Final
 
 import sqlalchemy as sa
+from rapidfuzz import fuzz
 from sqlalchemy.orm import Session
 
 from portal.campaigns.sharing import require_shareable
@@ -31,11 +33,15 @@ from portal.drafting.discussion.proposal_queries import (
     get_source_after_change,
 )
 from portal.drafting.discussion.proposal_rebase import (
+    PassageChanged,
+    follow_proposals,
     keep_proposed_order,
     list_file_proposals,
+    list_parts,
     list_transfers,
     locate_passage,
     make_conflict,
+    merge_transfer,
     rebase_proposals,
 )
 from portal.drafting.discussion.proposals import record_decision, validate_change
@@ -43,7 +49,8 @@ from portal.drafting.finished_pdf import NOT_EDITABLE
 from portal.drafting.models import PROPOSAL_TRANSITIONS, Proposal, ProposalState
 from portal.drafting.service import LetterView
 from portal.drafting.shared_texts import find_only_reader
-from portal.drafting.text import merge, plain_text
+from portal.drafting.text import plain_text
+from portal.drafting.text.alignment import PassageLocation
 from portal.drafting.text.diff import DiffKind, diff_text
 from portal.drafting.text.edits import (
     ChangeKind,
@@ -57,6 +64,12 @@ from portal.drafting.text.edits import (
 )
 from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.plain_text import ParsedText
+
+_DROPPED: Final = (ProposalState.declined, ProposalState.withdrawn)
+_INSEPARABLE: Final = msg(
+    "This proposal is part of splitting or joining paragraphs, and the parts cannot be "
+    "applied together. Reject them and edit the draft directly."
+)
 
 
 def get_proposal_letter(session: Session, act: Actor, *, proposal_id: str) -> LetterView:
@@ -73,15 +86,18 @@ def get_proposal_with_passage(
 ) -> tuple[ProposalView, str | None]:
     """Return a proposal and its passage's source in the working copy, or None for a deleted passage.
 
-    For an insertion, the source is followed by whatever others have inserted there.
+    For an insertion, the source is followed by whatever others have inserted there. Where paragraphs are
+    split or joined, the source and the view's wording are those of the one paragraph that staff can adapt.
     Raises `ValidationError` if the working copy cannot be parsed.
     """
     letter = get_proposal_letter(session, act, proposal_id=proposal_id)
     row = session.get_one(Proposal, proposal_id)
     _change, published, working = _load_texts(session, act, letter, row)
-    (view,) = build_proposal_views(
-        session, act, letter, service.load_revision(session, row.revision_id), [row]
-    )
+    parts = list_parts(session, row)
+    views = build_proposal_views(session, act, letter, service.load_revision(session, row.revision_id), parts)
+    view = replace(views[parts.index(row)], parts=views if parts[1:] else ())
+    if prepared := _prepare_adaptation(session, row, published, working):
+        return replace(view, passage=prepared.shown, after=prepared.wanted), prepared.shown
     return view, make_conflict(session, row, published, working).now
 
 
@@ -90,9 +106,15 @@ def find_changed_list(session: Session, act: Actor, *, proposal_id: str) -> tupl
     letter = get_proposal_letter(session, act, proposal_id=proposal_id)
     row = session.get_one(Proposal, proposal_id)
     change, published, working = _load_texts(session, act, letter, row)
-    if row.state is not ProposalState.open or (place := locate_passage(change, published, working)) is None:
+    if (
+        row.state is not ProposalState.open
+        or (place := locate_passage(session, row, published, working)) is None
+    ):
         return None
     then, now = get_list_sources(published, change.place), get_list_sources(working, place)
+    followed = follow_proposals(session, [row], published, working)
+    if (followed and followed.fits) or list_transfers(session, [row]):
+        return None
     # An edit to the very passage that the proposal changes is an ordinary conflict.
     own = (None, None) if change.kind is ChangeKind.insert else (change.place, place)
     if [then[at] for at in then if at != own[0]] == [now[at] for at in now if at != own[1]]:
@@ -118,26 +140,24 @@ def accept_proposal(session: Session, act: Actor, *, proposal_id: str, instead_o
     row, letter = _lock_open_proposal(session, act, proposal_id)
     if not _accept_applicable(session, act, letter, [row]):
         change, published, working = _load_texts(session, act, letter, row)
-        if list_transfers(session, [row], published):
-            raise Conflict(
-                msg(
-                    "This proposal is part of splitting or joining paragraphs, and the parts cannot be "
-                    "applied together. Reject them and edit the draft directly."
-                )
-            )
-        place, conflict = (
-            locate_passage(change, published, working),
-            make_conflict(session, row, published, working),
-        )
+        if list_transfers(session, [row], *_DROPPED):
+            raise Conflict(_INSEPARABLE)
+        place = locate_passage(session, row, published, working)
+        conflict = make_conflict(session, row, published, working)
         if (
             change.kind not in {ChangeKind.remove, ChangeKind.insert}
             or place is None
             or conflict.now != instead_of
         ):
             raise conflict
-        text = apply_changes(
-            working, [keep_proposed_order(session, row, replace(change, place=place), working)]
-        )
+        changes: Sequence[TextChange] = [
+            keep_proposed_order(session, row, replace(change, place=place), working)
+        ]
+        if change.kind is ChangeKind.remove and (
+            followed := follow_proposals(session, [row], published, working)
+        ):
+            changes = followed.changes
+        text = apply_changes(working, changes)
         _save_working_text(session, act, letter, row.language, text)
         record_decision(session, act, row, ProposalState.accepted, "", accepted_text=conflict.wanted)
     _notify_decision(session, act, row, letter)
@@ -169,9 +189,20 @@ def _accept_applicable(
 
     All must be from one file and for one language.
     """
-    groups = list_transfers(session, rows, _load_texts(session, act, letter, rows[0])[1])
-    separate = [row for row in rows if not any(row in group for group in groups)]
+    _change, published, working = _load_texts(session, act, letter, rows[0])
+    groups = list_transfers(session, rows)
+    # Earlier releases let one half be rejected or withdrawn alone. The other must not be applied.
+    tied = {row for group in (*groups, *list_transfers(session, rows, *_DROPPED)) for row in group}
+    separate: list[Proposal] = []
+    followed: dict[object, list[Proposal]] = {}
+    for row in (row for row in rows if row not in tied):
+        change = change_from_json(row.change)
+        if change.kind is not ChangeKind.insert and follow_proposals(session, [row], published, working):
+            followed.setdefault((change.kind, change.place), []).append(row)
+        else:
+            separate.append(row)
     accepted = _accept_separate(session, act, letter, separate) if separate else []
+    accepted += [row for group in followed.values() for row in _accept_followed(session, act, letter, group)]
     accepted += [row for group in groups for row in _accept_transfer(session, act, letter, group)]
     # A file that is uploaded again repeats its accepted changes, and each would conflict with itself.
     applied = session.scalars(
@@ -180,9 +211,11 @@ def _accept_applicable(
         )
     ).all()
     for row in rows:
-        if row not in accepted and row.change in applied:
-            record_decision(session, act, row, ProposalState.accepted, "")
-            accepted.append(row)
+        parts = next((group for group in groups if row in group), [row])
+        if row not in accepted and all(part.change in applied for part in parts):
+            for part in parts:
+                record_decision(session, act, part, ProposalState.accepted, "")
+            accepted += parts
     rest = [row for row in rows if row not in accepted]  # These may have been held back by a repeated change.
     return accepted + (_accept_applicable(session, act, letter, rest) if accepted and rest else [])
 
@@ -192,24 +225,29 @@ def _accept_transfer(
 ) -> list[Proposal]:
     """Accept and return all *rows* of a split or join, or none. The text keeps its current wording."""
     _change, published, working = _load_texts(session, act, letter, rows[0])
-    changes = {
-        row: change_from_json(row.change)
-        for row in list_file_proposals(session, rows[0], ProposalState.accepted, ProposalState.open)
-        if row in rows or (row.language, row.state) == (rows[0].language, ProposalState.accepted)
-    }
-    texts = (
-        apply_changes(published, [changes[row] for row in changes if row not in rows]),
-        working,
-        apply_changes(published, list(changes.values())),
-    )
-    sources = (plain_text.remove_ids(plain_text.text_to_source(text, rows[0].language)) for text in texts)
-    if (merged := merge.merge_texts(*sources, by_word=True)).touching or load_uncleared_holds(
-        session, [row.id for row in rows]
-    ):
+    if (merged := merge_transfer(session, rows, published, working)) is None:
         return []
-    _save_working_text(session, act, letter, rows[0].language, merged.text)
+    _save_working_text(session, act, letter, rows[0].language, merged)
+    return _record_acceptance(session, act, rows, published)
+
+
+def _accept_followed(
+    session: Session, act: Actor, letter: LetterView, rows: list[Proposal]
+) -> list[Proposal]:
+    """Accept and return all *rows*, or none. They are for one paragraph, which was split or joined."""
+    _change, published, working = _load_texts(session, act, letter, rows[0])
+    followed = follow_proposals(session, rows, published, working)
+    if followed is None or not followed.fits:
+        return []
+    _save_working_text(session, act, letter, rows[0].language, apply_changes(working, followed.changes))
+    return _record_acceptance(session, act, rows, published)
+
+
+def _record_acceptance(
+    session: Session, act: Actor, rows: list[Proposal], published: ParsedText
+) -> list[Proposal]:
     for row in rows:
-        accepted_text = get_source_after_change(published, changes[row])
+        accepted_text = get_source_after_change(published, change_from_json(row.change))
         record_decision(session, act, row, ProposalState.accepted, "", accepted_text=accepted_text)
     return rows
 
@@ -252,30 +290,34 @@ def adapt_proposal(
 
     *instead_of* is the passage as it was shown to the user. Raises `PassageChanged` if it has changed since,
     or if `find_changed_list` now finds another list than *shown_list*, which is "" if none was shown.
+    The other parts of a split or join are accepted as proposed.
     """
     require_permission(act, Permission.proposal_decide)
     row, letter = _lock_open_proposal(session, act, proposal_id)
     change, published, working = _load_texts(session, act, letter, row)
-    place = locate_passage(change, published, working)
-    source = None if place is None else get_passage_source(working, place)
-    if (
-        change.kind not in {ChangeKind.reword, ChangeKind.insert}
-        or len(change.blocks) > 1
-        or list_transfers(session, [row], published)
-    ):
+    if change.kind not in {ChangeKind.reword, ChangeKind.insert} or len(change.blocks) > 1:
         raise Conflict(msg("This proposal cannot be edited. Accept it as it is or reject it."))
+    place = locate_passage(session, row, published, working)
     conflict = make_conflict(session, row, published, working)
+    is_rewording, others = change.kind is ChangeKind.reword, list_parts(session, row)
+    others.remove(row)
+    if prepared := _prepare_adaptation(session, row, published, working):
+        working, place, is_rewording = prepared.text, prepared.place, True
+        if prepared.fits:
+            conflict = PassageChanged(prepared.shown, prepared.shown, prepared.wanted)
+    source = None if place is None else get_passage_source(working, place)
     if place is None or source is None or conflict.now != instead_of:
         raise conflict
     changed_list = find_changed_list(session, act, proposal_id=proposal_id)
     if changed_list and shown_list not in {None, changed_list[1]}:
         raise conflict
-    if change.kind is ChangeKind.reword:
+    if is_rewording:
         adapted = replace(make_rewording(place, source, text.strip()), deadline=change.deadline)
     else:
         adapted = make_insertion(place, [replace(change.new_blocks[0], text=text.strip())])
         adapted = keep_proposed_order(session, row, adapted, working)
-    validate_change(working, adapted)
+    if not (others and text.strip() == source):
+        validate_change(working, adapted)
     _save_working_text(session, act, letter, row.language, apply_changes(working, [adapted]))
     reason = clean_comment_text(reason, "reason", may_be_empty=True)
     is_as_proposed = text.strip() == conflict.wanted or (
@@ -283,10 +325,53 @@ def adapt_proposal(
     )
     state = ProposalState.accepted if is_as_proposed else ProposalState.adapted
     record_decision(session, act, row, state, reason, accepted_text=text.strip())
+    _record_acceptance(session, act, others, published)
     # The rest of the working copy may have other companies' changes, which are not published yet.
-    pieces = diff_text(to_plain_text(source) if change.kind is ChangeKind.reword else "", to_plain_text(text))
+    pieces = diff_text(to_plain_text(source) if is_rewording else "", to_plain_text(text))
     added = " … ".join(piece.text.strip() for piece in pieces if piece.change is DiffKind.added)
     _notify_decision(session, act, row, letter, added=quote_for_email(session, letter, added))
+
+
+@dataclass(frozen=True)
+class _Adaptation:
+    """A working copy with all of a decision applied, except to the paragraph that staff are to word.
+
+    ``shown`` is that paragraph's source, and ``wanted`` the same with as much of the proposal as ``fits``.
+    """
+
+    text: ParsedText
+    place: PassageLocation
+    shown: str
+    wanted: str
+    fits: bool = True
+
+
+def _prepare_adaptation(
+    session: Session, row: Proposal, published: ParsedText, working: ParsedText
+) -> _Adaptation | None:
+    """Return None unless the proposal or staff split or joined the paragraph.
+
+    Raises `Conflict` if the proposal is part of a split or join that cannot be applied.
+    """
+    change = change_from_json(row.change)
+    if groups := list_transfers(session, [row]) or list_transfers(session, [row], *_DROPPED):
+        if (merged := merge_transfer(session, groups[0], published, working)) is None:
+            raise Conflict(_INSEPARABLE)
+        text, after = plain_text.parse_source(merged), get_source_after_change(published, change)
+        sources = {(part.id, block.id): block.text for part in text.sections for block in part.blocks}
+        place = max(sources, key=lambda place: fuzz.ratio(sources[place], after))
+        return _Adaptation(text, place, sources[place], sources[place])
+    followed = follow_proposals(session, [row], published, working)
+    if followed is None or change.kind is not ChangeKind.reword:
+        return None
+    shown = get_passage_source(working, followed.place) or ""
+    if not followed.fits:
+        return _Adaptation(working, followed.place, shown, shown, fits=False)
+    own = [one for one in followed.changes if one.place == followed.place]
+    text = apply_changes(working, [one for one in followed.changes if one not in own])
+    return _Adaptation(
+        text, followed.place, shown, get_source_after_change(working, own[0]) if own else shown
+    )
 
 
 def _list_word_edits(old: str, new: str) -> list[tuple[DiffKind, str]]:
@@ -295,10 +380,11 @@ def _list_word_edits(old: str, new: str) -> list[tuple[DiffKind, str]]:
 
 
 def decline_proposal(session: Session, act: Actor, *, proposal_id: str, reason: str) -> None:
-    """Decline the proposal and notify its author of the reason."""
+    """Decline the proposal, or its whole split or join, and notify its author of the reason."""
     require_permission(act, Permission.proposal_decide)
     row, letter = _lock_open_proposal(session, act, proposal_id, allow_held=True)
-    record_decision(session, act, row, ProposalState.declined, clean_comment_text(reason, "reason"))
+    for part in list_parts(session, row):
+        record_decision(session, act, part, ProposalState.declined, clean_comment_text(reason, "reason"))
     _notify_decision(session, act, row, letter)
 
 

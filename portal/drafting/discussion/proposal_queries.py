@@ -71,6 +71,8 @@ class ProposalView:
     taken: str
     block: Block | None = field(default=None, repr=False)
     """The affected block, or None for the subject or a heading."""
+    parts: tuple[ProposalView, ...] = ()
+    """All parts of the split or join that this proposal belongs to. Only the page that adapts it has them."""
 
     @cached_property
     def pieces(self) -> tuple[redline.DiffPiece, ...]:

@@ -11,25 +11,38 @@ from sqlalchemy.orm import Session
 
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
+from portal.drafting import service
+from portal.drafting.discussion.passages import get_language_text
+from portal.drafting.discussion.policy import load_uncleared_holds
 from portal.drafting.discussion.proposal_queries import (
     change_from_json,
     get_source_after_change,
 )
 from portal.drafting.models import Proposal, ProposalState
-from portal.drafting.text.alignment import PassageLocation, guess_rewritten_block, track_passage
+from portal.drafting.text.alignment import (
+    PassageLocation,
+    guess_rewritten_block,
+    restore_section_ids,
+    track_passage,
+)
 from portal.drafting.text.edits import (
     ChangeKind,
+    EditConflict,
     TextChange,
+    apply_changes,
     get_block,
     get_passage_source,
     group_transfers,
     list_rival_insertions,
+    mixes_lists,
     rebase_change,
     rebase_rewordings,
     shares_list_sentence,
     skip_blocks,
 )
-from portal.drafting.text.plain_text import ParsedText
+from portal.drafting.text.follow import FollowedChange, follow_change
+from portal.drafting.text.merge import merge_texts
+from portal.drafting.text.plain_text import ParsedText, remove_ids, text_to_source
 
 
 class PassageChanged(Conflict):
@@ -57,19 +70,88 @@ def list_file_proposals(session: Session, row: Proposal, *states: ProposalState)
     return session.scalars(query.where(Proposal.state.in_(states)).order_by(Proposal.id)).all()
 
 
-def list_transfers(session: Session, rows: Sequence[Proposal], published: ParsedText) -> list[list[Proposal]]:
-    """Return the open proposals of each split or join that one of a file's *rows* is part of."""
-    file = [
-        row
-        for row in list_file_proposals(session, rows[0], ProposalState.open)
-        if row.language == rows[0].language
-    ]
-    groups = group_transfers([change_from_json(row.change) for row in file], published)
+def list_transfers(
+    session: Session, rows: Sequence[Proposal], *other_states: ProposalState
+) -> list[list[Proposal]]:
+    """Return the proposals of each split or join that one of a file's open *rows* is part of.
+
+    Only open proposals count, and those that were put in one of *other_states* while *rows* were open.
+    A company's typed proposals count as one file, because each half must be submitted separately.
+    """
+    first = rows[0]
+    shared = ["revision_id", "language", "member_id", "source", *(["written_at"] if first.source else [])]
+    query = sa.select(Proposal).filter_by(**{key: getattr(first, key) for key in shared})
+    is_closed = Proposal.state.in_(other_states) & (Proposal.decided_at >= first.written_at)
+    file = session.scalars(
+        query.where((Proposal.state == ProposalState.open) | is_closed).order_by(Proposal.id)
+    ).all()
+    published = get_language_text(service.load_revision(session, first.revision_id).document, first.language)
+    changes = [change_from_json(row.change) for row in file]
+    groups = group_transfers(changes, [get_passage_source(published, one.place) or "" for one in changes])
     return [
         [file[n] for n in group]
         for group in sorted(map(sorted, groups))
         if any(file[n] in rows for n in group)
     ]
+
+
+def list_parts(session: Session, row: Proposal) -> list[Proposal]:
+    """Return the proposals that are decided as one with *row*: its split or join, or else only itself."""
+    return next(iter(list_transfers(session, [row])), [row])
+
+
+def merge_transfer(
+    session: Session, rows: Sequence[Proposal], published: ParsedText, working: ParsedText
+) -> str | None:
+    """Return the working copy's source with a split or join applied, or None if any part cannot be."""
+    language = rows[0].language
+    if load_uncleared_holds(session, [row.id for row in rows]) or any(
+        row.state is not ProposalState.open for row in rows
+    ):
+        return None
+    earlier = [
+        row
+        for row in list_file_proposals(session, rows[0], ProposalState.accepted)
+        if row.language == language
+    ]
+    try:
+        base, wanted = (
+            apply_changes(published, [change_from_json(row.change) for row in applied])
+            for applied in (earlier, sorted([*earlier, *rows], key=lambda row: row.id))
+        )
+    except EditConflict:
+        return None
+    sources = (remove_ids(text_to_source(text, language)) for text in (base, working, wanted))
+    merged = merge_texts(*sources, by_word=True)
+    return None if merged.touching else restore_section_ids(merged.text, text_to_source(working, language))
+
+
+def follow_proposals(
+    session: Session, rows: Sequence[Proposal], published: ParsedText, working: ParsedText
+) -> FollowedChange | None:
+    """Follow a file's proposals for one paragraph. Return None unless it has been split or joined since."""
+    changes = [change_from_json(row.change) for row in rows]
+    kind, place = changes[0].kind, changes[0].place
+    source = get_passage_source(published, place)
+    if kind is ChangeKind.move or any(b.text == source for part in working.sections for b in part.blocks):
+        return None
+    earlier = [
+        change
+        for row in list_file_proposals(session, rows[0], ProposalState.accepted)
+        for change in [change_from_json(row.change)]
+        if (row.language, change.kind, change.place) == (rows[0].language, ChangeKind.reword, place)
+    ]
+    base = apply_changes(published, earlier)
+    wanted = base if kind is ChangeKind.insert else apply_changes(published, [*earlier, *changes])
+    source = "" if kind is ChangeKind.remove else get_passage_source(wanted, place) or ""
+    if (followed := follow_change(place, base, source, working)) is None:
+        return None
+    # It is not clear which half of a demand a new deadline is for.
+    if any(change.deadline is not None for change in changes) or mixes_lists(
+        base, working, wanted, apply_changes(working, followed.changes)
+    ):
+        return replace(followed, fits=False)
+    return followed
 
 
 def rebase_proposals(
@@ -88,10 +170,13 @@ def rebase_proposals(
         change = change_from_json(row.change)
         if change.kind is ChangeKind.reword:
             rewordings.setdefault(change.place, {})[row] = change
-        elif (rebased := rebase_change(change, published, working, accepted)) and not _list_rivals(
-            session, row, rebased, published, working
-        ):
-            changes[row] = keep_proposed_order(session, row, rebased, working)
+        else:
+            rebased = rebase_change(change, published, working, accepted)
+            if followed := follow_proposals(session, [row], published, working):
+                is_insertion = change.kind is ChangeKind.insert and followed.fits
+                rebased = replace(change, place=followed.place) if is_insertion else None
+            if rebased and not _list_rivals(session, row, rebased, published, working):
+                changes[row] = keep_proposed_order(session, row, rebased, working)
     for group in rewordings.values():
         if rebased := rebase_rewordings(list(group.values()), accepted, published, working):
             changes |= dict.fromkeys(group, rebased)
@@ -156,7 +241,10 @@ def make_conflict(
         get_passage_source(published, change.place) or "",
         get_source_after_change(published, change),
     )
-    place = locate_passage(change, published, working)
+    followed = follow_proposals(session, [row], published, working)
+    if followed and change.kind is ChangeKind.remove:
+        return PassageChanged(then, followed.replaced, wanted)
+    place = locate_passage(session, row, published, working)
     if place is None or (source := get_passage_source(working, place)) is None:
         return PassageChanged(then, None, wanted)
     rivals = _list_rivals(session, row, replace(change, place=place), published, working)
@@ -164,7 +252,11 @@ def make_conflict(
     return PassageChanged(then, " ¶ ".join([source, *rivals]), wanted, block.deadline if block else None)
 
 
-def locate_passage(change: TextChange, published: ParsedText, working: ParsedText) -> PassageLocation | None:
+def locate_passage(
+    session: Session, row: Proposal, published: ParsedText, working: ParsedText
+) -> PassageLocation | None:
     """Return the passage of the working copy to show to staff, even if it has been rewritten entirely."""
-    texts = published.sections, working.sections
-    return track_passage(change.place, texts) or guess_rewritten_block(change.place, *texts)
+    if followed := follow_proposals(session, [row], published, working):
+        return followed.place
+    place, texts = (row.section_id, row.block_id), (published.sections, working.sections)
+    return track_passage(place, texts) or guess_rewritten_block(place, *texts)

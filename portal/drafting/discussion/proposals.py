@@ -32,6 +32,7 @@ from portal.drafting.discussion.proposal_queries import (
     get_source_after_change,
     list_proposals,
 )
+from portal.drafting.discussion.proposal_rebase import list_parts
 from portal.drafting.finished_pdf import require_typed_text
 from portal.drafting.models import PROPOSAL_TRANSITIONS, Proposal, ProposalState
 from portal.drafting.text.edits import (
@@ -131,12 +132,16 @@ def validate_change(text: ParsedText, change: TextChange) -> None:
 
 
 def withdraw_proposal(session: Session, act: Actor, *, proposal_id: str) -> None:
-    """Withdraw a proposal by the actor's company. Raises `Conflict` if it is no longer open."""
+    """Withdraw a proposal by the actor's company, or its whole split or join.
+
+    Raises `Conflict` if it is no longer open.
+    """
     require_permission(act, Permission.comment_write)
     row, _letter = lock_contribution(session, act, Proposal, proposal_id)
     if row.member_id != act.member_id:
         raise NotFound
-    record_decision(session, act, row, ProposalState.withdrawn, "")
+    for part in list_parts(session, row):
+        record_decision(session, act, part, ProposalState.withdrawn, "")
 
 
 def moderate_proposal(session: Session, act: Actor, *, proposal_id: str, let: bool, reason: str = "") -> None:

@@ -29,6 +29,7 @@ from portal.drafting.prosemirror import EditorMode
 from portal.drafting.service import RevisionView
 from portal.drafting.text.diff import diff_text
 from portal.drafting.text.document import MAX_TEXT
+from portal.drafting.text.edits import group_transfers
 from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.word_merge import merge_words
 from portal.drafting.views.base import bp
@@ -42,6 +43,9 @@ from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_and_redirect, flash_message
 
 DiscussionItem = ThreadView | ProposalView
+
+_MAX_LINKED_FILE: Final = 300
+"""The splits and joins of a larger file are not labelled, because finding them takes quadratic time."""
 
 _STATE_FILTERS: Final[dict[str, tuple[LazyMessage, Callable[[DiscussionItem], bool]]]] = {
     "open": (msg("Open"), lambda item: item.is_open),
@@ -78,6 +82,7 @@ def discussion(letter_id: str) -> ResponseReturnValue:
         uploads=_group_by_upload(items)
         if act.may(Permission.proposal_decide) and not letter.abandoned_at
         else (),
+        linked=_find_linked(items) if act.may(Permission.proposal_decide) else (),
         has_items=bool(items),
         return_path=request.full_path.rstrip("?"),
         titles=passages.get_passage_titles(revision.document, current_language()),
@@ -92,6 +97,24 @@ def _group_by_upload(items: Sequence[DiscussionItem]) -> list[list[ProposalView]
         if isinstance(item, ProposalView) and item.is_open and item.source:
             uploads.setdefault((item.author.member_id, item.written_at, item.source), []).append(item)
     return [upload for upload in uploads.values() if len(upload) > 1]
+
+
+def _find_linked(items: Sequence[DiscussionItem]) -> set[str]:
+    """Return the ids of the open proposals that are part of a split or join."""
+    files: dict[object, list[ProposalView]] = {}
+    for item in items:
+        if isinstance(item, ProposalView) and item.is_open:
+            upload = item.source and (item.source, item.written_at)
+            files.setdefault((item.revision_id, item.language, item.author.member_id, upload), []).append(
+                item
+            )
+    return {
+        file[n].id
+        for file in files.values()
+        if len(file) <= _MAX_LINKED_FILE
+        for group in group_transfers([item.change for item in file], [item.passage for item in file])
+        for n in group
+    }
 
 
 def _index_passages(revision: RevisionView) -> dict[tuple[str, str], int]:
@@ -342,7 +365,7 @@ def _render_adapt_page(
     changed_list = db.read(decisions.find_changed_list, current_actor(), proposal_id=proposal_id)
     if proposal.change.kind == "reword" and current_text is not None:
         adapt_form.text.data, fits = merge_words(base, current_text, wanted)
-        if (changed_list and not form) or wanted == current_text:
+        if (changed_list and not form) or (wanted == current_text and not proposal.parts):
             adapt_form.text.data, fits = current_text, False
     adapt_form.text.set_language(
         proposal.language, is_plain=proposal.block is None and proposal.change.kind == "reword"

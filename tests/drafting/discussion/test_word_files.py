@@ -6,6 +6,7 @@ from portal import db
 from portal.core.errors import Conflict
 from portal.drafting.discussion import decisions, proposals
 from portal.drafting.docx import importer, package, reader
+from portal.drafting.models import Proposal, ProposalState
 from portal.drafting.text.plain_text import remove_ids
 from portal.drafting.visibility import Audience
 from tests.drafting.docx.word_editor import WordSimulator
@@ -138,12 +139,74 @@ def test_neither_half_applies_if_they_conflict_with_an_accepted_change(draft, ed
     ids = upload(draft, word)
     assert accept_all(draft, ids) == len(ids) == 2
     for proposal_id in ids:
-        _, shown = db.read(decisions.get_proposal_with_passage, staff, proposal_id=proposal_id)
         with pytest.raises(Conflict, match="splitting or joining"):
-            db.run(decisions.accept_proposal, staff, proposal_id=proposal_id, instead_of=shown)
-        with pytest.raises(Conflict, match="cannot be edited"):
-            db.run(decisions.adapt_proposal, staff, proposal_id=proposal_id, text=HARM, instead_of=shown)
+            db.run(decisions.accept_proposal, staff, proposal_id=proposal_id, instead_of=FIRST)
+        assert "splitting or joining" in draft.staff.get(f"/proposals/{proposal_id}/adapt").text
     assert draft.text == before
+
+
+@pytest.mark.parametrize(
+    ("edit", "half"),
+    [
+        (split_off_end, 0),
+        *(
+            pytest.param(*case, marks=pytest.mark.variation)
+            for case in ((split_off_end, 1), (split_off_start, 0), (join, 0), (join, 1))
+        ),
+    ],
+)
+def test_rejecting_one_half_rejects_the_other_and_nothing_else(draft, edit, half):
+    word = open_in_word(draft)
+    edit(word)
+    word.replace("reserved", "retained")
+    ids = upload(draft, word)
+    assert draft.staff.get(f"{draft.path}/comments").text.count("rejected together") == len(ids) - 1
+    draft.decide(f"/proposals/{ids[half]}/decline", reason="No.")
+    assert [proposal.after for proposal in list_open(draft)] == ["All rights are retained."]
+
+
+@pytest.mark.variation
+def test_withdrawing_one_half_withdraws_the_other(draft):
+    word = open_in_word(draft)
+    split_off_end(word)
+    author = list(draft.scenario.signatories.values())[1]
+    db.run(proposals.withdraw_proposal, author, proposal_id=upload(draft, word)[0])
+    assert not list_open(draft)
+
+
+@pytest.mark.parametrize(
+    ("edit", "half", "old", "new"),
+    [
+        (split_off_end, 1, "serious", "grave"),
+        pytest.param(split_off_end, 0, "copied", "taken", marks=pytest.mark.variation),
+        pytest.param(split_off_end, 0, "", "", marks=pytest.mark.variation),
+        pytest.param(join, 0, "copied", "taken", marks=pytest.mark.variation),
+    ],
+)
+def test_accepting_one_half_with_changes_accepts_the_other(draft, edit, half, old, new):
+    word = open_in_word(draft)
+    expected = edit(word)
+    page = draft.staff.get(f"/proposals/{upload(draft, word)[half]}/adapt")
+    assert "accepted or rejected together" in page.text
+    assert draft.submit(page, "Accept wording", "text", old, new).status_code == 303
+    assert list_paragraphs(draft) == [text.replace(old, new) for text in expected]
+    assert not list_open(draft)
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("half", [0, 1])
+def test_half_whose_other_half_an_earlier_release_rejected_can_only_be_rejected(draft, half):
+    before, word = draft.text, open_in_word(draft)
+    split_off_end(word)
+    ids = upload(draft, word)
+    with db.transaction() as session:
+        row = session.get_one(Proposal, ids.pop(half))
+        row.state, row.decided_at = ProposalState.declined, row.written_at
+    with pytest.raises(Conflict, match="splitting or joining"):
+        accept(draft, ids[0])
+    assert accept_all(draft, ids) == 1
+    draft.decide(f"/proposals/{ids[0]}/decline", reason="No.")
+    assert (draft.text, list_open(draft)) == (before, [])
 
 
 @pytest.mark.variation
@@ -153,6 +216,17 @@ def test_word_deleted_in_one_paragraph_and_added_to_another_is_two_decisions(dra
     word.replace("All", "serious")
     accept(draft, upload(draft, word)[0])
     assert len(list_open(draft)) == 1
+
+
+@pytest.mark.variation
+def test_join_stays_whole_if_another_file_had_the_same_half(draft):
+    first, second = open_in_word(draft), open_in_word(draft)
+    join(first)
+    first.replace("21", "14")
+    join(second)
+    accept_all(draft, upload(draft, first))
+    assert accept_all(draft, upload(draft, second, "other.docx")) in {0, 2}
+    assert draft.text.count("Please reply") == 1
 
 
 def add_paragraph(word):
