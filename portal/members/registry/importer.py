@@ -339,8 +339,10 @@ def _choose_columns(
     row: MemberRow, specified: frozenset[str], member: MemberView | None, *, has_addresses: bool
 ) -> frozenset[str]:
     """Return the columns to update, so that a new contact inherits no address, job title or language."""
-    if member is None or not member.contact_email or row.contact_name in {None, member.contact_name}:
+    if member is None or row.contact_name in {None, member.contact_name}:
         return specified
+    if not member.contact_email:
+        return specified | {"contact_title", "contact_language"} if member.contact_name else specified
     if "contact_email" not in specified:
         return (
             specified - {"contact_name", "contact_title", "contact_language"} if has_addresses else specified

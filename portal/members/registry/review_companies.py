@@ -28,6 +28,7 @@ from portal.members.registry.review_people import (
     LEAVE_OUT,
     Choice,
     PeopleReview,
+    complete_contact,
     review_people,
     update_person,
 )
@@ -279,13 +280,15 @@ class CompanyReviewer:
         # Adding a company although all its rows are lapsed overrules their status.
         is_overruled = member is None and self._lapsed.issuperset(company.statuses)
         kept = self._comparison.find_kept(company, member)
-        company = replace(
-            company, people=[one for one in company.people if address_key(one[1].email) not in kept]
-        )
+        listed = [one for one in company.people if address_key(one[1].email) not in kept]
+        colleagues = self._comparison.colleagues.get(member_id, ())
+        if member and not (member.contact_email or is_added):
+            signer = self._comparison.signers.get(member_id, CompanyPerson(""))
+            listed = complete_contact(listed, member, others=(signer, *colleagues))
         return review_people(
-            company,
+            replace(company, people=listed),
             member,
-            colleagues=self._comparison.colleagues.get(member_id, ()),
+            colleagues=colleagues,
             ended=self._ended.get(member_id, ()),
             choices=choices,
             copy_all=self._decisions.copy_all,
@@ -382,6 +385,12 @@ class CompanyReviewer:
         if company.people or has_addresses or comparison.keeps_contact(company, member):
             kept |= CONTACT_FIELDS  # People are decided one by one, and an empty cell removes nobody.
         filled = frozenset(key for key, text in company.values.items() if text)
+        if (
+            row.contact_name
+            and member.contact_name not in {"", row.contact_name}
+            and not member.contact_email
+        ):
+            filled |= {"contact_title", "contact_language"}  # Another person inherits neither.
         restored = replace(member, left_at=None)
         return replace(plan_line(company.line, row, filled - kept, restored), member=member)
 

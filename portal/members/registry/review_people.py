@@ -336,6 +336,28 @@ def _propose_signer(sheet: Mapping[str, tuple[Mark, CompanyPerson]], present: st
     return present if present in sheet and sheet[present][0] <= sheet[first][0] else first
 
 
+def complete_contact(
+    listed: Sequence[tuple[Mark, CompanyPerson]], member: MemberView, *, others: Sequence[CompanyPerson]
+) -> list[tuple[Mark, CompanyPerson]]:
+    """Return a sheet's people, with the stored details of the member's contact, who has no address yet.
+
+    The contact is the person with that name, or else the first, if unnamed and not among the *others*.
+    """
+    completed = list(listed)
+    known = {address_key(one.email) for one in others}
+    named = [n for n, (_, one) in enumerate(listed) if one.name and one.name == member.contact_name]
+    unnamed = [
+        n for n, (_, one) in enumerate(listed[:1]) if not (one.name or address_key(one.email) in known)
+    ]
+    for number in (named or unnamed)[:1]:
+        mark, person = listed[number]
+        contact = CompanyPerson(
+            person.email, member.contact_name, member.contact_title, member.contact_language
+        )
+        completed[number] = mark, update_person(contact, person)
+    return completed
+
+
 def update_person(stored: CompanyPerson | None, person: CompanyPerson) -> CompanyPerson:
     """Return a listed person with the details that a sheet gives for them. Empty cells clear none."""
     if stored is None:

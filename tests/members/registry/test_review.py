@@ -18,6 +18,7 @@ from portal.members.people import service as people
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
 from portal.members.people.signers import appoint_signer, find_company_signer
 from portal.members.registry.applying import store_review
+from portal.members.registry.importer import plan_import
 from portal.members.registry.membership import set_has_left
 from portal.members.registry.review import Decisions, review_import
 from portal.members.registry.spreadsheet import read_members_csv
@@ -611,3 +612,41 @@ def test_status_of_the_only_person_does_not_end_a_current_membership():
     load(OTTER)
     load(f"{HEAD},Status,Contact status\nOtter Films Ltd,Ida Voss,{IDA},Active,Inactive")
     assert otter_people() == ("", [], [IDA])
+
+
+def load_by_program(text):
+    plan = db.read(plan_import, STAFF, data=text)
+    db.run(import_members, STAFF, data=text, shown=plan.digest)
+
+
+@pytest.mark.parametrize("run", [load, pytest.param(load_by_program, marks=pytest.mark.variation)])
+@pytest.mark.parametrize(
+    ("later", "expected"),
+    [
+        (f"Company,Email\nOtter Films Ltd,{IDA}", ("Ida Voss", "Director", IDA)),
+        *(
+            pytest.param(*case, marks=pytest.mark.variation)
+            for case in (
+                (OTTER, ("Ida Voss", "Director", IDA)),
+                (f"{HEAD}\nOtter Films Ltd,Bo Li,{BO}", ("Bo Li", "", BO)),
+                (f"{HEAD}\nOtter Films Ltd,Bo Li,", ("Bo Li", "", "")),
+            )
+        ),
+    ],
+)
+def test_contact_without_an_address_keeps_name_and_title(run, later, expected):
+    def read_contact():
+        member = list_members()["Otter Films Ltd"]
+        return member.contact_name, member.contact_title, member.contact_email
+
+    run(f"{HEAD},Job title\nOtter Films Ltd,Ida Voss,,Director\nRye Ltd,Al Roe,al@rye.example,Chair")
+    assert read_contact() == ("Ida Voss", "Director", "")
+    run(later)
+    assert read_contact() == expected
+
+
+@pytest.mark.variation
+def test_colleague_does_not_get_the_name_of_a_contact_without_an_address():
+    load(f"{HEAD},CC\nOtter Films Ltd,Ida Voss,,{BO}")
+    (entry,) = preview(f"Company,Email\nOtter Films Ltd,{BO}").companies[0].people.entries
+    assert (entry.person.name, entry.stored_role) == ("", "copied")
