@@ -33,7 +33,7 @@ from portal.drafting.imports.parts import (
 )
 from portal.drafting.imports.passages import Passage, split_passages
 from portal.drafting.imports.removal_doubts import keep_ending_text
-from portal.drafting.imports.titles import find_doubtful_title
+from portal.drafting.imports.titles import find_doubtful_title, list_joined_lines
 from portal.drafting.text.blocks import Entry, Heading
 from portal.drafting.text.document import MAX_LINE, MAX_SUBJECT, Block, BlockKind, SubjectStyle
 from portal.drafting.text.inline import normalize_inline
@@ -154,6 +154,10 @@ def _guess_parts(passages: Sequence[Passage], letterhead: Letterhead) -> tuple[l
             parts = [Part.signatories if n in senders else part for n, part in enumerate(parts)]
     title = find_doubtful_title(passages, parts)
     parts = [Part.subject if n in title else part for n, part in enumerate(parts)]
+    for run in list_joined_lines(passages[:MAX_HEAD]):
+        is_title = run[0] == 0 and Part.subject not in parts and not passages[0].has(conventions.SENDER)
+        if is_title or any(parts[n] is Part.subject for n in run):
+            parts[run[0] : run[-1] + 1] = [Part.subject] * len(run)
     parts[: len(head)] = keep_head_lines(passages, parts[: len(head)], letterhead)
     parts = keep_copies(passages, parts)
     return parts, kept + [passages[n] for n in title if parts[n] is Part.subject]

@@ -51,7 +51,7 @@ DELIVERY: Final = _compile(
     r"|\(?(?:内容証明|配達証明|簡易書留|書留|速達|電子メール(?:にて|による)).{0,12}$"
 )
 LEGEND: Final = _compile(
-    r"\W?(?:(?:strictly|highly|private|personal|privileged|confidential|and|&|urgent|draft|embargoed"
+    r"\W?(?!(?:and|&)$)(?:(?:strictly|highly|private|personal|privileged|confidential|and|&|urgent|draft|embargoed"
     r"|for immediate release|subject to contract|not for publication)\b\W{0,3})+$"
     r"|\W?(?:without prejudice|embargoed until|under embargo|for settlement purposes|confidential treatment"
     r"|subject to (?:fre|rule))\b.{0,100}$"
@@ -154,7 +154,7 @@ SIGNATORIES_LABEL: Final = _compile(
     r"|(?:co-?)?signed(?: by)?|undersigned(?: \w+)?"
     r"|(?:endorsed|supported|issued) by|(?:supporting|endorsing|signing|signatory) organi[sz]ations"
     r"|on behalf of(?: the following \w+)?)(?:,? \(?in alphabetical order\)?| ?\(.{1,40}\))?\W{0,2}$"
-    r"|\W?(?:別紙\W*)?(?:(?:賛同|連名|署名|提出|要望|呼び?かけ|共同(?:発出|提出|声明))(?:団体|企業|者|人|会員|各社|・)+"
+    r"|\W?(?:別紙\W*)?(?:(?:賛同|連名|署名|提出|要望|呼び?かけ|共同(?:発出|提出|声明))(?:団体|企業|者|人|会員|各?社|・)+"
     r"|連名)(?:一覧|名簿)?\W? ?(?:\(.{1,30}\))?\W?$"
 )
 SIGNATORY_GROUP: Final = _compile(

@@ -23,7 +23,7 @@ _ENDING_PATTERNS: Final = (
 )
 _FIGURE: Final = re.compile(r"\s\W?\d[\d,.]*\w?\W?$")
 _BARE_LABEL: Final = re.compile(r"(?i)(?::|\b(?:to|cc|cop\w+)|写し?|先)\W*$")
-_BARE_NAME: Final = re.compile(r"(?:[A-Zァ-鿿][A-Za-zァ-鿿&.’'-]* ?){1,3}")
+_BARE_NAME: Final = re.compile(r"(?:[A-Zぁ-鿿][A-Za-zぁ-鿿&.’'()-]* ?){1,3}")
 _COPY_RECIPIENT: Final = re.compile(
     rf"(?i){conventions.PUBLIC_BODY.pattern}|{conventions.CONTACT.pattern}|^{conventions.ADDRESSED.pattern}"
     r"|(?:[殿様]|御中)$"

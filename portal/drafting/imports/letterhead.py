@@ -13,6 +13,7 @@ from portal.drafting.imports import conventions
 from portal.drafting.imports.parts import REPLACED_PARTS, Part, match_head_line
 from portal.drafting.imports.passages import Passage
 from portal.drafting.imports.spacing import fold_line
+from portal.drafting.imports.titles import list_joined_lines
 from portal.drafting.text.document import BlockKind
 
 _NAME_AFFIX: Final = compile_lazily(
@@ -68,21 +69,15 @@ NO_LETTERHEAD: Final = Letterhead(())
 def keep_head_lines(passages: Sequence[Passage], guessed: Sequence[Part], own: Letterhead) -> list[Part]:
     """Return the parts of a head, with each line that only a guess would remove kept as a reference."""
     parts = list(guessed)
+    joined = {n for run in list_joined_lines(passages[: len(parts)]) for n in run}
     _continue_copies(passages, parts)
     _end_title(passages, parts)
     if parts[:2] == [Part.recipient, Part.subject] and _may_be_headline(*passages[:2]):
         parts[0] = Part.reference
     for number, passage in enumerate(passages[: len(parts)]):
         is_own_sender = parts[number] is Part.signatories and _is_own(passage, own)
-        if (
-            parts[number] in _MISTAKEN_PARTS
-            and parts[number - 1 : number] == [Part.subject]
-            and (
-                re.search(f"{conventions.OPEN_ENDING}$", passages[number - 1].line)
-                or re.match(r"(?:on|and|regarding)\b", passage.line)
-            )
-        ):
-            parts[number] = Part.subject
+        if number in joined:
+            parts[number] = Part.reference if parts[number] is Part.letterhead else parts[number]
         elif is_own_sender or (parts[number] in _MISTAKEN_PARTS and _is_own_name(passage, own)):
             count = 1 + _count_details(passage, passages[number + 1 : len(parts)], own)
             ends_subject = count == 1 and parts[number - 1 : number + 1] == [Part.subject] * 2

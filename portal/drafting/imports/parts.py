@@ -79,7 +79,7 @@ _BARE_DATE: Final = compile_lazily(
 )
 """Stricter than `conventions.DATE`, because neither a year nor its position has to confirm it."""
 _SHORT_PHRASE: Final = compile_lazily(r"[^\d:ぁ-鿿]{2,50}")
-_JAPANESE_PERSON: Final = compile_lazily(
+JAPANESE_PERSON: Final = compile_lazily(
     r"(?P<office>\S+(?:長|[知理幹]事|世話人) )?[一-鿿々]{1,3} [ぁ-鿿々]{1,3}"
 )
 _HEAD_PATTERNS: Final = (
@@ -494,7 +494,7 @@ def _continues_head(passage: Passage, above: Passage) -> bool:
     """Return True for a sender or a further line of an address, where no salutation ends the head."""
     patterns = (conventions.SENDER, conventions.CONTACT, conventions.ADDRESSED)
     is_name = passage.block == above.block or any(passage.has(pattern) for pattern in patterns)
-    if person := _JAPANESE_PERSON.fullmatch(passage.line):
+    if person := JAPANESE_PERSON.fullmatch(passage.line):
         is_name = is_name or bool(person["office"]) or above.has(conventions.SENDER)
     return is_name and passage.kind not in {None, BlockKind.image} and not passage.is_phrase
 

@@ -9,7 +9,7 @@ from typing import Final
 
 from portal.drafting.imports import conventions
 from portal.drafting.imports.ending import find_names_below_copies
-from portal.drafting.imports.parts import AFTER_SIGNATURE, REPLACED_PARTS, Part
+from portal.drafting.imports.parts import AFTER_SIGNATURE, JAPANESE_PERSON, REPLACED_PARTS, Part
 from portal.drafting.imports.passages import Passage
 from portal.drafting.text.document import BlockKind
 
@@ -22,14 +22,21 @@ _NAME_FILLER: Final = re.compile(
 )
 """The labels and addresses in a signature, and the words that a name has in lower case."""
 _REMARK: Final = re.compile(
-    r"(?i:^(?:b?cc|n\.?b|copy|copies|attn|to|please|contact)\b)|[?。]$|(?:[殿様]|御中)(?: |$)"
-    r"|(?:提出|送付|宛)先|^(?:なお|また|ただし|担当)|(?:まで|ください|です|ます|事項|項目)$|\d ?月 ?\d"
+    r"(?i:^(?:b?cc|n\.?b|copy|copies|attn|to|please|contact|repl(?:y|ies)|return|deadline|address)\b)|[?。]$"
+    r"|(?:[殿様]|御中)(?: |$)|(?:提出|送付|宛)先|^(?:なお|また|ただし)|担当(?!理事)|事務局(?!次?長)"
+    r"|(?:まで|ください|です|ます|事項|項目)$|\d ?月 ?\d"
     r"|\w ?:|^[【〈《<\[■●◆].*[】〉》>\]]$| (?:an?|our|this|your) |www\."
     r"|(?i:\b(?:demands|recommendations|requests|proposals|next steps)$)"
     r"|^(?!.*(?:会社|法人|長 |代表 )).*[ァ-鿿][のをにがへ]"
     r"(?!.*(?:会|一同|連盟|連合|組合|ネット|ワーク|センター)(?:\W|$))"
 )
 """A remark, a recipient, a label, a heading, a link to a page, or a Japanese phrase that is not a name."""
+_BARE_CONTACT: Final = re.compile(
+    r"(?i)\W*(?:\d|\S+@|https?:|www\.|(?:e-?mail|web|url|tel|(?:tele)?phone|fax|mobile|cell|direct|suite"
+    r"|p\.? ?o\.? box)\b|(?:[tefmpw]|office|address|website) ?:|電話|メール|住所|所在地|\S+[都道府県市区]\S)"
+    r"|[\w .,'-]+ (?:[a-z]{1,2}\d\w? \d[a-z]{2}|\d{5}(?:-\d{4})?)$"
+)
+"""An address or a number, without words that say whose it is or what it is for."""
 _NUMBERED: Final = re.compile(r"[•・]|\(?\d{1,2}[.)、] ?\D|\d [ぁ-鿿]")
 _OTHER_DATE: Final = re.compile(r"(?i)\b(?:deadline|due|by|until|effective|hearing|meeting)\b")
 _COPY_PARTS: Final = AFTER_SIGNATURE | {Part.copy}
@@ -47,27 +54,31 @@ def keep_ending_text(passages: Sequence[Passage], guessed: Sequence[Part]) -> li
     lists = list(accumulate(bool(conventions.SIGNATORIES_LABEL.match(p.line)) for p in passages))
     runs = groupby(range(len(parts)), lambda n: (guessed[n] in REPLACED_PARTS, lists[n]))
     for run in (list(run) for (is_removed, _), run in runs if is_removed):
-        is_closed = guessed[run[0] - 1] is Part.closing
-        for number in run[_count_names([passages[n] for n in run], is_closed) :]:
+        above = passages[run[0] - 1] if run[0] else None
+        for number in run[_count_names([passages[n] for n in run], above, guessed[run[0] - 1]) :]:
             is_body = Part.closing in guessed[number:] or set(parts[:number]) == {Part.body}
             parts[number] = Part.body if is_body else Part.enclosure
     return parts
 
 
-def _count_names(passages: Sequence[Passage], is_closed: bool) -> int:
-    """Count the *passages* that are a signature or a list of signatories, which may follow a closing."""
+def _count_names(passages: Sequence[Passage], above: Passage | None, part_above: Part) -> int:
+    """Count the *passages* that are plainly a signature or a list of signatories."""
     is_listed = bool(conventions.SIGNATORIES_LABEL.match(passages[0].line))
+    is_closed = part_above is Part.closing
+    if above and part_above in _COPY_PARTS and not (is_listed or above.has(conventions.SIGNED_BY)):
+        return 0  # The names belong to the text above them, such as "Replies to:".
     end = next((n for n, p in enumerate(passages) if _is_text(p, is_listed=is_listed)), len(passages))
     if is_closed < end < len(passages) and _is_heading(passages[end - 1]):
         end -= 1
     start = _count_signer_lines(passages[:end], is_closed)
+    end = next((n for n in range(max(start, is_listed), end) if _starts_contact(passages[n:end])), end)
     if is_listed or start == end:
         return end
     lines = [line for passage in passages[start:end] for line in passage.lines]
     is_signed = any(passage.has(conventions.JOB_TITLE) for passage in passages[:start])
     may_be_text = (
         _is_heading(passages[start])
-        or (is_signed and conventions.ADDRESSED.match(lines[0]))
+        or (is_signed and (conventions.ADDRESSED.match(lines[0]) or not _names_signer(passages[start:end])))
         or (_NUMBERED.match(lines[0]) and (start or not is_closed))
         or 3 * sum(conventions.SENDER.search(line) is not None for line in lines) < len(lines)
     )
@@ -80,24 +91,44 @@ def _count_signer_lines(passages: Sequence[Passage], is_closed: bool) -> int:
     """Count the *passages* that are clearly one signer's name, job title, employer or address."""
     for number, passage in enumerate(passages):
         above = [p for p in passages[:number] if p.kind is not BlockKind.image]
+        is_postal = any(p.has(conventions.CONTACT) for p in passages[number : number + 2])
         is_own = (
-            (is_closed and not above)
+            (is_closed and not above and _may_be_name(passage))
             or passage.kind is BlockKind.image
             or any(passage.text in p.text for p in above)  # A name is repeated below "/s/".
-            or any(
-                p.has(conventions.JOB_TITLE) or p.has(conventions.CONTACT)
-                for p in passages[number + 1 : number + 2]
-            )
             or conventions.DATE.match(passage.line)
-            or _is_detail(passage.text)
+            or (above and _BARE_CONTACT.match(passage.line) and is_postal)
+            or (above and above[-1].has(conventions.JOB_TITLE) and JAPANESE_PERSON.fullmatch(passage.line))
+            or _names_signer(passages[number : number + 2])
         )
         is_second = any(
             passage.has(pattern) and any(p.has(pattern) for p in above)
             for pattern in (conventions.JOB_TITLE, conventions.ORGANIZATION)
         )
+        if passage.has(conventions.ORGANIZATION) and re.search("[ぁ-鿿]", passage.line):
+            is_second |= any(p.has(conventions.JOB_TITLE) for p in above)  # A signer's own would come first.
         if is_second or not is_own or _NUMBERED.match(passage.lines[0]):
             return number
     return len(passages)
+
+
+def _may_be_name(passage: Passage) -> bool:
+    """Return True if the line below a closing is a name. A Japanese letter is seldom signed there."""
+    return bool(JAPANESE_PERSON.fullmatch(passage.line)) or not (
+        passage.has(conventions.CONTACT) or re.search("[ぁ-鿿]", passage.line)
+    )
+
+
+def _names_signer(passages: Sequence[Passage]) -> bool:
+    """Return True if *passages* start with an organisation, a job title, or a name above a job title."""
+    patterns = (conventions.SENDER, conventions.SENDER_LABEL, conventions.SIGNED_BY)
+    return any(map(passages[0].has, patterns)) or any(p.has(conventions.JOB_TITLE) for p in passages[1:2])
+
+
+def _starts_contact(passages: Sequence[Passage]) -> bool:
+    """Return True for a line, other than a signer's, that introduces contact details in it or below it."""
+    has_details = any(p.is_line and p.has(conventions.CONTACT) for p in passages[:2])
+    return has_details and not (_BARE_CONTACT.match(passages[0].line) or _names_signer(passages))
 
 
 def _is_heading(passage: Passage) -> bool:

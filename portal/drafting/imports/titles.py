@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from itertools import takewhile
+from itertools import pairwise, takewhile
 from typing import Final
 
 from portal.core.patterns import compile_lazily
 from portal.drafting.imports import conventions
-from portal.drafting.imports.parts import Part
+from portal.drafting.imports.parts import Part, match_head_line
 from portal.drafting.imports.passages import Passage
 
 _MIN_WORDS: Final = 4
@@ -20,6 +20,26 @@ _NAME: Final = compile_lazily(
     r"|^(?:\S+ ){0,2}(?:office|department|ministry|committee|university) (?:of|for|on)\b",
     re.IGNORECASE,
 )
+_OPEN_END: Final = compile_lazily(
+    rf"(?:{conventions.OPEN_ENDING}|&|および|及び|に[関対]する|による|[ァ-鿿][とのが])$"
+)
+_OPEN_START: Final = compile_lazily(
+    r"(?:on|and|AND|with|regarding)\b|&|および|及び|(?:[とのがは]|に[関対]する|による)(?![ぁ-ん])"
+)
+
+
+def list_joined_lines(passages: Sequence[Passage]) -> list[list[int]]:
+    """Return the indexes of each run of lines that words such as "from" and "and" make one phrase."""
+    runs = [[0]]
+    for number, (above, below) in enumerate(pairwise(passages), 1):
+        is_joined = (_OPEN_END.search(above.line) or _OPEN_START.match(below.line)) and all(
+            p.is_line and not (p.is_prose or conventions.is_salutation(p.line)) for p in (above, below)
+        )
+        if is_joined and match_head_line(below) in {None, Part.date}:
+            runs[-1].append(number)
+        else:
+            runs.append([number])
+    return [run for run in runs if len(run) > 1]
 
 
 def find_doubtful_title(passages: Sequence[Passage], parts: Sequence[Part]) -> list[int]:

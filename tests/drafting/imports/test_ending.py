@@ -146,3 +146,76 @@ def test_japanese_street_is_not_offered_as_a_signer():
         "拝啓\n\n夏の間も水路を使えるよう求めます。\n\n敬具\n\n【賛同団体】\n株式会社例示渡船\n東京都見本区一番町1-2-3"
     )
     assert list(imported.signatories) == ["株式会社例示渡船"]
+
+
+def list_removed(letter):
+    return "|".join(block.text for block in letter.assignments if block.part in REPLACED_PARTS)
+
+
+def test_only_the_signature_is_removed_below_the_closing():
+    signature = "Owen Hale|Chair|12 Mill Road|Leeds LS1 4AB|Tel. 0113 555 0100"
+    assert list_removed(read(f"{CLOSED}|{signature}|Replies to:|Una Pike, Secretary|Oat LLP")) == signature
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    "ending",
+    [
+        "Replies to Una Pike, una@oat.example",
+        "Address for service|Oat LLP|9 Mill Lane",
+        "Press Office 0113 555 0100",
+        "Una Pike (Secretariat)|una@grain.example",
+        "Represented By|Oat LLP",
+    ],
+)
+@pytest.mark.parametrize("gap", ["|", "\n"])
+def test_contact_below_the_signature_is_kept(ending, gap):
+    removed = list_removed(read(f"{CLOSED}|" + f"Owen Hale|Chair|Grain Council|{ending}".replace("|", gap)))
+    assert removed == f"Owen Hale{gap}Chair{gap}Grain Council"
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    "ending",
+    [
+        "（担当）事務局　森　電話 03-0000-0000",
+        "本件担当　森|電話 03-0000-0000",
+        "転載禁止",
+        "振込先　見本銀行 普通 1234567",
+    ],
+)
+def test_note_below_a_japanese_closing_is_not_a_signature(ending):
+    assert list_removed(read(f"要望書|関税に反対します。|以上|{ending}")) == ""
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("name", ["森はな", "畑次郎（署名）"])
+def test_kept_name_below_a_japanese_closing_is_found_before_signing(name):
+    assert find_typed_signatories(read(f"要望書|関税に反対します。|以上|{name}").texts["ja"].sections) == [
+        name
+    ]
+
+
+@pytest.mark.parametrize(
+    "title",
+    [
+        "A joint call from|Grain Council|and|Oat Guild",
+        *(
+            pytest.param(title, marks=pytest.mark.variation)
+            for title in (
+                "A joint call from|Oat Guild|and|Grain Council",
+                "Statement on the ruling of|3 April 2027",
+                "関税に関する|Grain Council|および|架空製粉協会|の共同声明",
+            )
+        ),
+    ],
+)
+def test_title_of_several_lines_keeps_its_names_and_dates(title):
+    letter = read(f"{title}|9 May 2027|We object to the tariff.")
+    [text] = letter.texts.values()
+    assert (text.subject.replace(" – ", " "), list_removed(letter)) == (title.replace("|", " "), "9 May 2027")
+
+
+@pytest.mark.variation
+def test_own_name_is_kept_where_it_is_joined_to_another():
+    assert list_removed(read("Grain Council|and|Oat Guild|Joint statement on grain|We object to it.")) == ""
