@@ -146,7 +146,7 @@ def _guess_parts(passages: Sequence[Passage], letterhead: Letterhead) -> tuple[l
     """Return the most likely part of each passage, and the doubtful lines of a subject or an ending."""
     head = guess_head(passages[:MAX_HEAD])
     ending = guess_ending(below := passages[len(head) :])
-    parts = head + keep_ending_text(below, ending)
+    parts = head + keep_ending_text(below, ending, letterhead)
     kept = [p for p, old, new in zip(below, ending, parts[len(head) :], strict=True) if old is not new]
     for start, end in ((0, len(head)), (len(head), len(parts))):
         senders = [n for n in range(start, end) if parts[n] in {Part.letterhead, Part.signature}]

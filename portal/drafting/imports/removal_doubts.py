@@ -9,6 +9,7 @@ from typing import Final
 
 from portal.drafting.imports import conventions
 from portal.drafting.imports.ending import find_names_below_copies
+from portal.drafting.imports.letterhead import Letterhead, names_association
 from portal.drafting.imports.parts import AFTER_SIGNATURE, JAPANESE_PERSON, REPLACED_PARTS, Part
 from portal.drafting.imports.passages import Passage
 from portal.drafting.text.document import BlockKind
@@ -26,7 +27,7 @@ _REMARK: Final = re.compile(
     r"|(?:[殿様]|御中)(?: |$)|(?:提出|送付|宛)先|^(?:なお|また|ただし)|担当(?!理事)|事務局(?!次?長)"
     r"|(?:まで|ください|です|ます|事項|項目)$|\d ?月 ?\d"
     r"|\w ?:|^[【〈《<\[■●◆].*[】〉》>\]]$| (?:an?|our|this|your) |www\."
-    r"|(?i:\b(?:demands|recommendations|requests|proposals|next steps)$)"
+    r"|(?i:\b(?:demands|recommendations|requests|proposals|next steps)$|\bwe\b)"
     r"|^(?!.*(?:会社|法人|長 |代表 )).*[ァ-鿿][のをにがへ]"
     r"(?!.*(?:会|一同|連盟|連合|組合|ネット|ワーク|センター)(?:\W|$))"
 )
@@ -45,7 +46,7 @@ _Line = tuple[int, str]
 """The index of a block, and one of its lines."""
 
 
-def keep_ending_text(passages: Sequence[Passage], guessed: Sequence[Part]) -> list[Part]:
+def keep_ending_text(passages: Sequence[Passage], guessed: Sequence[Part], own: Letterhead) -> list[Part]:
     """Return the parts of a body and its ending, with each signature cut off where text follows it.
 
     Lines that could be either names or text are kept.
@@ -55,13 +56,15 @@ def keep_ending_text(passages: Sequence[Passage], guessed: Sequence[Part]) -> li
     runs = groupby(range(len(parts)), lambda n: (guessed[n] in REPLACED_PARTS, lists[n]))
     for run in (list(run) for (is_removed, _), run in runs if is_removed):
         above = passages[run[0] - 1] if run[0] else None
-        for number in run[_count_names([passages[n] for n in run], above, guessed[run[0] - 1]) :]:
+        for number in run[_count_names([passages[n] for n in run], above, guessed[run[0] - 1], own) :]:
             is_body = Part.closing in guessed[number:] or set(parts[:number]) == {Part.body}
             parts[number] = Part.body if is_body else Part.enclosure
     return parts
 
 
-def _count_names(passages: Sequence[Passage], above: Passage | None, part_above: Part) -> int:
+def _count_names(
+    passages: Sequence[Passage], above: Passage | None, part_above: Part, own: Letterhead
+) -> int:
     """Count the *passages* that are plainly a signature or a list of signatories."""
     is_listed = bool(conventions.SIGNATORIES_LABEL.match(passages[0].line))
     is_closed = part_above is Part.closing
@@ -82,6 +85,9 @@ def _count_names(passages: Sequence[Passage], above: Passage | None, part_above:
         or (_NUMBERED.match(lines[0]) and (start or not is_closed))
         or 3 * sum(conventions.SENDER.search(line) is not None for line in lines) < len(lines)
     )
+    last = passages[start - 1]
+    if is_signed and last.has(conventions.ORGANIZATION) and not last.has(conventions.JOB_TITLE):
+        start -= not names_association(last.line, own)  # It may be the first of the lines that are kept.
     # Without a closing or a job title, only a date is plain.
     plain = start if is_closed or is_signed else int(bool(conventions.DATE.match(passages[0].line)))
     return plain if may_be_text else end
@@ -105,8 +111,6 @@ def _count_signer_lines(passages: Sequence[Passage], is_closed: bool) -> int:
             passage.has(pattern) and any(p.has(pattern) for p in above)
             for pattern in (conventions.JOB_TITLE, conventions.ORGANIZATION)
         )
-        if passage.has(conventions.ORGANIZATION) and re.search("[ぁ-鿿]", passage.line):
-            is_second |= any(p.has(conventions.JOB_TITLE) for p in above)  # A signer's own would come first.
         if is_second or not is_own or _NUMBERED.match(passage.lines[0]):
             return number
     return len(passages)
