@@ -22,6 +22,7 @@ from portal.dashboard.stages import LetterStage
 from portal.drafting import service as drafting
 from portal.drafting.antitrust import holds
 from portal.drafting.discussion import policy
+from portal.drafting.discussion.comments import count_awaiting_staff
 from portal.evidence.offers import select_any_pending_offer
 from portal.letters import supplements
 from portal.letters.dto import IssueView
@@ -290,7 +291,8 @@ def _list_other_todos(
     if can_change:
         yield from _list_claim_todos(status)
     if can_change and status.letter is not None and status.letter.latest is not None:
-        yield from _list_discussion_todos(act, status.letter.id, pending.comments)
+        open_count = pending.comments and count_awaiting_staff(session, status.letter.id)
+        yield from _list_discussion_todos(act, status.letter.id, open_count)
     if can_change and act.may(Permission.comment_moderate) and (held_count := pending.holds):
         yield _build_campaign_todo(
             status,
@@ -409,7 +411,7 @@ def _list_reservation_todos(session: Session, act: Actor, round_id: str) -> Iter
 
 
 def _list_discussion_todos(act: Actor, letter_id: str, open_count: int) -> Iterable[TodoItem]:
-    """Yield a task for the unresolved comments and proposals on the draft."""
+    """Yield a task for the comments and proposals on the draft that await staff."""
     if act.may(Permission.comment_moderate) and open_count:
         yield TodoItem(
             msg_plural(

@@ -68,6 +68,7 @@ def test_comment_can_be_posted_answered_resolved_and_withdrawn(app, scenario):
     )
     assert response.headers["Location"] == comments_url(scenario)
     assert "The release." in member_client.get(passage_path).text
+    assert "open comment" not in staff.get("/").text
     submit(staff, f"/comments/{thread.id}/resolve", on=passage_path, back=passage_path)
     assert "open comment" not in staff.get("/").text
     submit(member_client, f"/comments/{thread.id}/reopen", on=passage_path, back="//elsewhere.example/")
