@@ -89,7 +89,7 @@ def test_member_can_upload_preview_fix_and_submit_works_list(app, scenario):
     assert submit(client, row_url, version=version, **fields).status_code == 303
     assert client.get(row_url).status_code == 404
     assert "978-4-08-872509-3" in page_text(client.get(f"{home}?q=潮騒"))
-    edit = client.get(f"{home}/rows/3")
+    edit = client.get(f"{home}/rows/2")
     assert "DOI 10.1000/x" in edit.text
     assert (
         submit(
