@@ -13,6 +13,7 @@ from portal.campaigns.service import load_campaign
 from portal.drafting.imports import reader
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.web.installation import current_installation
+from tests.drafting.docx.word_editor import WordSimulator
 from tests.journeys.people import place_cursor
 from tests.sending import conftest
 from tests.signoffs.scenario import build_scenario
@@ -202,3 +203,13 @@ def test_japanese_is_stored_once_despite_autosave_during_composition(page: Page,
     wait_for_autosave(page)
     page.reload()
     expect(page.locator(".editor-body")).to_have_text("We ask you to stop.回答を求めます。")
+
+
+def test_word_download_has_the_latest_typing_and_autosave_continues(page: Page, draft: SharedDraft) -> None:
+    write(page, " Today.")
+    with page.expect_download() as download:
+        page.get_by_role("button", name="Download Word file").click()
+    assert "We ask you to stop. Today." in WordSimulator(download.value.path().read_bytes()).texts()
+    write(page, " Please.")
+    wait_for_autosave(page)
+    assert "We ask you to stop. Today. Please." in draft.text

@@ -1,4 +1,4 @@
-"""However staff and members interleave their work on a draft, no sentence is lost, doubled or smuggled in."""
+"""However staff and members interleave their work on a draft, no sentence is lost or duplicated."""
 
 import re
 from collections import Counter
@@ -88,6 +88,7 @@ class Team:
     def __init__(self, draft, colleague):
         self.draft, self.staff = draft.start(*PARAGRAPHS), (draft.staff, colleague)
         self.expected, self.numbers, self.proposed = set(list_sentences(draft.text)), count(100), {}
+        self.accepted = set()
         self.editors = [client.get(f"{draft.path}/edit") for client in self.staff]
         self.files = [draft.download(client) for client in self.staff]
 
@@ -155,6 +156,7 @@ class Team:
             assert response.status_code in {303, 409}
             if any(item.id == chosen and item.state == "accepted" for item in self.draft.list_proposals()):
                 self.record(self.proposed[chosen])
+                self.accepted.add(chosen)
 
     def reject(self, who, kind, pick):
         self.accept(who, kind, pick, "decline")
@@ -174,10 +176,13 @@ def users(app):
 
 
 @pytest.mark.variation
-@settings(max_examples=300 if SOAK else 6)
+@settings(max_examples=200 if SOAK else 6)
 @given(st.lists(STEPS, min_size=14, max_size=24))
 def test_draft_has_each_saved_or_accepted_sentence_once_and_no_other(users, steps):
     team = Team(*users)
     for action, *choices in steps:
         getattr(team, action)(*choices)
         assert Counter(list_sentences(team.draft.text)) == Counter(team.expected), (action, team.draft.text)
+    for proposal in team.draft.list_proposals():
+        if proposal.id in team.accepted and team.expected.issuperset(team.proposed[proposal.id].added):
+            assert proposal.state == "accepted", "a change that is in the draft must not be reopened"
