@@ -142,7 +142,7 @@ def list_changed_passages(old: str, new: str) -> tuple[RedlineRow, ...]:
             "",
             "paragraph",
             DiffKind.changed,
-            diff_sources("".join(before[edit.start : edit.end]), "".join(edit.new)),
+            tuple(diff_sources("".join(before[edit.start : edit.end]), "".join(edit.new))),
         )
         for edit in find_edits(before, _split_normalized(new), 0, min_similarity=0)
     )
