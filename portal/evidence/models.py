@@ -58,6 +58,12 @@ class Exhibit(Base):
     )
     edited_at: Mapped[datetime | None] = mapped_column(Instant)
     removed_at: Mapped[datetime | None] = mapped_column(Instant)
+    is_enclosure: Mapped[bool] = mapped_column(
+        server_default=sa.false(), comment="a PDF that was cleaned, or whose original staff chose to enclose"
+    )
+    file_text: Mapped[str | None] = mapped_column(
+        sa.Text, comment="an enclosure's extracted text, which is searched for withheld names"
+    )
     offered_by: Mapped[str | None] = column_property(
         sa.select(Offer.member_id)
         .where(Offer.exhibit_id == id)  # noqa: A003 - the column above

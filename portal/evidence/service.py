@@ -53,6 +53,7 @@ class ExhibitView:
     ``picture`` is the metadata of the image that the letter prints, if any. ``offered_by`` is the id of the
     member that offered it, which other members must not learn. Unless ``has_capture_time``, nobody stated a
     time: ``captured_at`` is then when the exhibit was added, and must not be shown as its capture time.
+    ``is_enclosure`` marks a PDF that was cleaned, or whose original staff chose to enclose.
     """
 
     id: str
@@ -74,6 +75,7 @@ class ExhibitView:
     offered_by: str | None = None
     added_at: datetime | None = None
     has_capture_time: bool = True
+    is_enclosure: bool = False
 
     @property
     def is_pdf(self) -> bool:
@@ -522,4 +524,5 @@ def _to_view(row: Exhibit) -> ExhibitView:
         row.offered_by,
         row.added_at,
         has_capture_time,
+        row.is_enclosure,
     )
