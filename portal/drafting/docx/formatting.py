@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 from portal.drafting.docx.structure import NUMBERED_STYLE_NAME, PARAGRAPH_LEVEL, W
@@ -92,6 +92,8 @@ class ParagraphFormat:
     block: Block = _PARAGRAPH
     heading: int | None = None
     label: str = ""
+    is_indented: bool = field(default=False, compare=False)
+    """Whether only its indent makes the paragraph a quotation."""
 
 
 class WordFormatting:
@@ -187,9 +189,9 @@ class WordFormatting:
                 return ParagraphFormat(item)
             return ParagraphFormat(heading=heading, label=label)
         kind = next((_KINDS_BY_STYLE[name] for name in names if name in _KINDS_BY_STYLE), None)
-        if kind is None:
-            kind = BlockKind.quote if _is_indented(properties) else BlockKind.paragraph
-        return ParagraphFormat(Block("", kind, ""), heading)
+        if kind is None and _is_indented(properties):
+            return ParagraphFormat(Block("", BlockKind.quote, ""), heading, is_indented=True)
+        return ParagraphFormat(Block("", kind or BlockKind.paragraph, ""), heading)
 
     def _count_item(self, list_id: str, level: int) -> tuple[Block | None, str]:
         """Count an item. Return it, or None if no list style fits, and its label as Word shows it.

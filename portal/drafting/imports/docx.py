@@ -35,6 +35,7 @@ from portal.drafting.images import prepare_image
 from portal.drafting.imports.languages import detect_language
 from portal.drafting.imports.losses import Body, Loss
 from portal.drafting.imports.tab_columns import separate_columns
+from portal.drafting.imports.typed_lists import read_typed_lists
 from portal.drafting.text.blocks import HEAD_KINDS, Heading
 from portal.drafting.text.document import LANGUAGE, MAX_IMAGES, MAX_LINE, Block, BlockKind, BodyImage
 from portal.drafting.text.inline import (
@@ -75,12 +76,17 @@ def read_docx(file: DocxParts) -> WordBody:
     language = detect_language("".join(char.text for char in stream))
     accepted = [char for char in stream if char.state is not ChangeState.gone]
     paragraphs = list(_iter_paragraphs(accepted if is_export else _resolve_notes(accepted, file, body)))
+    indented: set[int] = set()
     for chars, mark in paragraphs if is_export else separate_columns(paragraphs, body):
         runs = to_accepted_runs(char for char in chars if char.image is None)
+        start = len(body.entries)
         (_add_exported_paragraph if is_export else _add_paragraph)(body, runs, mark)
+        indented.update(range(start, len(body.entries)) if mark.format.is_indented else ())
         for image in (char.image for char in chars if char.image):
             source = image.description if is_export else escape_inline(" ".join(image.description.split()))
             _add_image(body, image, normalize_inline(source), [language, *body.languages.values()][-1])
+    if not is_export:
+        body.entries = read_typed_lists(body.entries, indented)
     for item in reader.loose:
         body.record_loss(item.loss, item.text)
     body.losses += [(Loss.list_labels, label) for label in reader.formatting.changed_labels]

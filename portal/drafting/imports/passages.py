@@ -158,10 +158,16 @@ def _split_block(group: tuple[Entry, ...]) -> Iterator[list[tuple[Entry, ...]]]:
     if isinstance(first, Heading) or first.kind in _STRUCTURED_KINDS:
         yield [group]
         return
+    lines = split_lines(conventions.restore_line_breaks(first.text))
+    for _, texts in groupby(map(write_inline, lines), lambda t: conventions.is_closing(to_plain_text(t))):
+        yield [(replace(first, text=text),) for text in texts]
+
+
+def split_lines(markup: str) -> list[list[Run]]:
+    """Return the runs of each line of a paragraph."""
     lines: list[list[Run]] = [[]]
-    for run in parse_inline(conventions.restore_line_breaks(first.text)):
+    for run in parse_inline(markup):
         start, *later_lines = run.text.split("\n")
         lines[-1].append(replace(run, text=start))
         lines += [[replace(run, text=text)] for text in later_lines]
-    for _, texts in groupby(map(write_inline, lines), lambda t: conventions.is_closing(to_plain_text(t))):
-        yield [(replace(first, text=text),) for text in texts]
+    return lines

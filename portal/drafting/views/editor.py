@@ -32,6 +32,7 @@ from portal.drafting.imports.markdown import repair_pasted_lines
 from portal.drafting.imports.reader import ImportedLetter, fit_to_model, read_text
 from portal.drafting.imports.service import list_import_notices, record_import, set_subject
 from portal.drafting.imports.spacing import join_recipient_lines
+from portal.drafting.imports.typed_lists import read_typed_lists
 from portal.drafting.prosemirror import sections_to_json
 from portal.drafting.service import LetterView
 from portal.drafting.text import merge, plain_text
@@ -264,6 +265,7 @@ def paste() -> ResponseReturnValue:
         body = repair_pasted_lines(read_html(markup)) if markup else read_text(text)
     except ValidationError as error:
         return {"error": error.problems[0].sentence.render(current_language())}, 422
+    body.entries = read_typed_lists(body.entries) if markup else body.entries
     sections = build_sections(fit_to_model(join_recipient_lines(body).entries, body))
     record_differences(body, list_entries(sections))
     notices = [

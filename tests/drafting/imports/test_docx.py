@@ -1,10 +1,13 @@
 """A Word file that Rensho did not write becomes a letter, and every loss is reported."""
 
 import io
+from dataclasses import replace
+from datetime import date
 
 import pytest
 from PIL import Image
 
+from portal import db
 from portal.core.errors import ValidationError
 from portal.drafting.docx.package import open_docx
 from portal.drafting.docx.structure import R, W
@@ -12,8 +15,11 @@ from portal.drafting.imports.docx import read_docx
 from portal.drafting.imports.reader import import_file
 from portal.drafting.imports.symbols import decode_symbols
 from portal.drafting.text.document import MAX_IMAGES, check_font_coverage
+from portal.drafting.tracked_requests import list_requests
 from tests.drafting.docx.word_editor import read_part, repack_docx
 from tests.drafting.letters import ENGLISH, export_to_word, import_document, to_source
+from tests.identity.pages import small_app
+from tests.support.scenarios.office import restore_office
 
 EXPORT = export_to_word(import_document(ENGLISH))
 NUMBERING = """<w:abstractNum w:abstractNumId="1">
@@ -90,6 +96,72 @@ def import_body(body):
     losses = {notice.loss.value: notice.examples for notice in imported.notices}
     assert "Harbour fees" in losses.pop("header")[0]
     return to_source(imported).removeprefix("#  {.unprinted}\n"), losses
+
+
+@pytest.fixture
+def office(tmp_path, sqlite_database):
+    small_app(tmp_path / "data")
+    return restore_office()
+
+
+def paragraphs(*texts, properties=""):
+    return "".join(f"<w:p><w:pPr>{properties}</w:pPr>{run(text)}</w:p>" for text in texts)
+
+
+def test_typed_numbers_become_a_list_that_survives_a_round_trip():
+    body = paragraphs("We ask you to:", "1. Stop it.", "(a) Do so now.", "(b) Do so for good.", "2. Tell us.")
+    source, losses = import_body(body)
+    assert source.splitlines()[1:] == [
+        "1. Stop it. {.list}",
+        "    (a) Do so now.",
+        "    (b) Do so for good.",
+        "2. Tell us.",
+    ]
+    assert set(losses) <= {"no_subject"}
+    document = import_file(make_file(body), "letter.docx").to_document("Fees")
+    assert import_file(export_to_word(document), "letter.docx").to_document("").sections == document.sections
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    "labels", ["１．|２．", "（１）|（２）", "1　|2　", "　１　|　２　", "①|②", "1.\t|2.\t"]
+)
+@pytest.mark.parametrize("form", ["plain", "indented", "line breaks", "explained"])
+def test_typed_japanese_requests_are_tracked_with_their_translation(office, labels, form):
+    first, second = labels.split("|")
+    lines = [f"{first}学習を停止すること。", f"{second}2099年3月1日までに回答すること。"]
+    requests = {
+        "plain": paragraphs(*lines),
+        "indented": paragraphs(*lines, properties='<w:ind w:left="720"/>'),
+        "line breaks": f"<w:p>{run(lines[0])}<w:r><w:br/></w:r>{run(lines[1])}</w:p>",
+        "explained": paragraphs(lines[0], "許諾がないためです。", lines[1]),
+    }
+    body = paragraphs("拝啓　下記のとおり要望します。", "敬具", "記") + requests[form] + paragraphs("以上")
+    assert set(import_body(body)[1]) <= {"no_subject"}
+    ja = import_file(make_file(body), "ja.docx").to_document("")
+    english = paragraphs("We ask you to:", "1. Stop training.", "2. Reply to us.")
+    en = import_file(make_file(english), "en.docx").to_document("")
+    document = replace(ja, languages=("ja", "en"), sections={**ja.sections, **en.sections})
+    found = db.fetch(list_requests, office.letter.id, document, date(2027, 1, 1))
+    assert [(item.is_tracked, item.blocks["ja"].text, item.lines["en"]) for item in found] == [
+        (True, "学習を停止すること。", "1. Stop training."),
+        (True, "2099年3月1日までに回答すること。", "2. Reply to us."),
+    ]
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("texts", "properties"),
+    [
+        (["1. Background", "Fees rose last year.", "2. Requests", "Please lower them."], ""),
+        (["1. Background", "2. Requests"], '<w:outlineLvl w:val="0"/>'),
+        (["1.1 Fees rose last year.", "1.2 Please lower them."], ""),
+        (["1. März 2027", "3. Fees rose last year."], ""),
+        (["(1) Fees are fixed.", "(2) They are due yearly."], '<w:pStyle w:val="Quote"/>'),
+    ],
+)
+def test_typed_numbers_that_are_no_list_stay_in_the_text(texts, properties):
+    assert read_body(paragraphs(*texts, properties=properties))[0] == texts
 
 
 def test_imported_list_numbers_match_word_numbering():

@@ -249,3 +249,9 @@ def test_paste_reports_text_that_was_lost(staff):
     markup = "<table><tr><td>Fee</td> <form>not agreed</form></tr></table>"
     (notice,) = submit(staff, "/editor/paste", html=markup).json["notices"]
     assert "[[not agreed]]" in notice["examples"][0]
+
+
+@pytest.mark.variation
+def test_numbers_typed_in_word_are_pasted_as_a_list(staff):
+    pasted = submit(staff, "/editor/paste", html="<p>1. Stop <b>now</b>.</p><p>2. Tell us.</p>").json
+    assert pasted == submit(staff, "/editor/paste", text="1. Stop **now**.\n2. Tell us.").json
