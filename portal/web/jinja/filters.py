@@ -109,6 +109,7 @@ def select_translation(texts: Mapping[str, Any] | None, wanted: str | None = Non
 @lru_cache(maxsize=4_096, typed=True)  # typed: a Markup compares equal to the same plain str.
 def _wrap_name(name: str, language: str, element: str, css_class: str, page_direction: str) -> Markup:
     """Wrap a name in an element with ``lang``, and with ``dir`` if it differs from *page_direction*."""
+    css_class += " accented" if re.search("[\u0100-\u024f\u0300-\u036f]", name) else ""
     name_direction = "rtl" if is_right_to_left(language) else "ltr"
     dir_attribute = "" if name_direction == page_direction else Markup(' dir="{}"').format(name_direction)
     return Markup('<{0} class="{1}" lang="{2}"{3}>{4}</{0}>').format(
@@ -136,8 +137,7 @@ def format_person_name(name: str | None) -> Markup:
     """Format a person's name, tagged with the language of its script."""
     if not name:
         return Markup("")
-    css_class = "person accented" if re.search("[\u0300-\u036f]", name) else "person"
-    return _wrap_name(name, detect_name_language(name), "span", css_class, get_text_direction())
+    return _wrap_name(name, detect_name_language(name), "span", "person", get_text_direction())
 
 
 def format_person_salutation(name: str) -> str:

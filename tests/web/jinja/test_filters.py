@@ -77,6 +77,7 @@ def test_company_name_is_rendered_in_both_scripts_with_language_tags(use_languag
         ("Aya Mizuki", '<span class="person" lang="en">Aya Mizuki</span>'),
         ("MIZUKI Aya", '<span class="person" lang="en">MIZUKI Aya</span>'),
         ("Ọ\u0300ṣun", '<span class="person accented" lang="en">Ọ\u0300ṣun</span>'),
+        ("Šťastný", '<span class="person accented" lang="en">Šťastný</span>'),
         ("홍길동", '<span class="person" lang="ko">홍길동</span>'),
         ("<i>", '<span class="person" lang="en">&lt;i&gt;</span>'),
         ("", ""),
