@@ -35,7 +35,8 @@ def load_earlier_addresses(session: Session, issue: IssueView) -> EarlierAddress
     """Return the addresses of the emails with this letter, or another of its case to the same recipient."""
     addressee = issue.editions[0].projection["addressee"]
     is_same_recipient = {
-        other.id: is_same_organization(other.editions[0].projection["addressee"], addressee)
+        other.id: other.id == issue.id
+        or is_same_organization(other.editions[0].projection["addressee"], addressee)
         for other in letters.list_campaign_issues(session, issue.campaign_id)
         if other.editions
     }

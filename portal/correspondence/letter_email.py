@@ -161,11 +161,12 @@ def build_draft(
     """Return the default emails for a letter. Raise `Conflict` unless the letter is in force.
 
     Without *edition*, each To address keeps its own. A new one gets the public edition if any To address of
-    the case did, because that recipient may publish what it gets.
+    the case did, because that recipient may publish what it gets. A statement has no other edition.
     """
     require_permission(act, Permission.delivery_record)
-    issue = get_correspondence_issue(session, act, issue_id=issue_id)
+    issue = get_correspondence_issue(session, act, issue_id=issue_id, for_delivery=True)
     letters.require_in_force(issue)
+    edition = EditionKind.public if issue.is_statement else edition
     record = issue.editions[0].projection
     rows = session.scalars(
         sa.select(Delivery)
@@ -291,7 +292,7 @@ def _build_cover_note(
             "The letter is addressed to %(name)s.",
             name=_drop_full_stop(record["addressee"]["names"], language),
         )
-        if is_copy
+        if is_copy and company
         else None,
         msg("This edition may include names or details that are not public. Please do not publish it.")
         if any(enclosure.is_confidential for enclosure in enclosures)

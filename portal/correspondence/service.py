@@ -259,13 +259,16 @@ def get_issue_correspondence(
     return next(entry for entry in entries if entry.issue.id == issue_id)
 
 
-def get_correspondence_issue(session: Session, act: Actor, *, issue_id: str) -> IssueView:
+def get_correspondence_issue(
+    session: Session, act: Actor, *, issue_id: str, for_delivery: bool = False
+) -> IssueView:
     """Return the letter that the correspondence concerns.
 
-    Raise `NotFound` if the actor has no access, and `Conflict` if it is a statement.
+    Raise `NotFound` if the actor has no access, and `Conflict` for a statement unless *for_delivery*:
+    it can be sent, but nobody is expected to answer it.
     """
     issue = _get_issue(session, act, issue_id)
-    if issue.is_statement:
+    if issue.is_statement and not for_delivery:
         raise Conflict(msg("This is a statement. It has no recipient."))
     return issue
 
@@ -322,7 +325,7 @@ def prepare_delivery(
 ) -> DeliveryView:
     """Record a planned delivery of a letter by *channel*. Raise `Conflict` if it is not sealed yet."""
     require_permission(act, Permission.delivery_record)
-    issue = _require_sealed(get_correspondence_issue(session, act, issue_id=issue_id))
+    issue = _require_sealed(get_correspondence_issue(session, act, issue_id=issue_id, for_delivery=True))
     row = Delivery(
         id=new_id(),
         issue_id=issue.id,

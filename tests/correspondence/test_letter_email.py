@@ -22,6 +22,7 @@ from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound, ValidationError
 from portal.correspondence import email_outcomes, letter_email, service
 from portal.correspondence.letter_email import LetterEmail
+from portal.drafting.models import Letter
 from portal.letters import service as letters
 from portal.letters.file_names import build_file_name
 from portal.letters.record.schema import EditionKind
@@ -125,6 +126,38 @@ def test_cover_email_is_in_recipient_language(tmp_path, sqlite_database, make_sc
             letter_email.build_draft, scenario.staff, house=house
         )
     assert (draft.issue.editions[0].projection["prevails"], draft.language) == ("ja", "en")
+
+
+@pytest.mark.integration
+def test_statement_is_sent_in_its_only_edition(tmp_path, sqlite_database, make_scenario):
+    relay = Relay()
+    copy_app_keys(tmp_path)
+    with small_app(tmp_path, sqlite_database, mail=relay.url, mail_from="portal@alliance.example") as app:
+        scenario = make_scenario(4, officers=1)
+        unaddressed = sa.update(Campaign).values(addressee={"names": {}, "address": {}})
+        db.run(lambda session, _act: session.execute(unaddressed), scenario.staff)
+        db.run(lambda session, _act: session.execute(sa.update(Letter).values(brief={})), scenario.staff)
+        office = Office(app, IssuedLetterFixture(scenario, app.extensions["rensho-house"]), relay)
+        assert office.path in office.client.get(office.status, follow_redirects=True).text
+        path = f"{office.path}?edition=addressee"
+        assert "edition=addressee" not in office.client.get(office.path).text
+        assert office.client.post(path, data=office.open_form(path) | {"to": TO, "cc": CC}).status_code == 303
+        office.work()
+        (edition,) = office.letter.editions
+        for (message,) in map(office.received, (TO, CC)):
+            assert next(message.iter_attachments()).get_content() == office.house.files.get(
+                edition.file_digest
+            )
+        assert TO in office.read(office.status)
+        assert TO in office.read(f"/deliveries/{office.correspondence().deliveries[0].id}")
+        by_post = f"/issues/{office.letter.id}/deliveries/new"
+        assert "/addressee/" not in office.client.get(by_post).text
+        assert (
+            office.client.post(by_post, data=office.open_form(by_post) | {"to_text": "Agency"}).status_code
+            == 303
+        )
+        assert office.client.get(f"/issues/{office.letter.id}/responses/new").status_code == 409
+    relay.stop()
 
 
 def test_draft_has_us_date_and_shortened_subject(office, monkeypatch):

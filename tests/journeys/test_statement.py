@@ -89,7 +89,7 @@ def test_statement_is_issued_in_one_edition_then_published_and_verified(installa
     issue = press(staff, "Publish letter").removesuffix("/publish")
     assert "not yet published" not in staff.open_page("/").text
     assert staff.client.get(f"{issue}/addressee/letter.pdf").status_code == 404
-    for action in ("send", "deliveries/new", "responses/new", "prepared/regulator"):
+    for action in ("responses/new", "prepared/regulator"):
         assert staff.client.get(f"{issue}/{action}").status_code == 409
 
     reference = json.loads(staff.download_file(f"{issue}/public/record.json"))["reference"]

@@ -2,6 +2,7 @@
 
 from datetime import timedelta
 
+import lxml.html
 import pytest
 
 from portal import db
@@ -37,7 +38,7 @@ def test_settings_page_makes_a_statement_only_if_the_box_is_ticked(site, office)
     assert "Enter the recipient’s name." in site.post(office.staff, path, 422, **fields, addressee_en="").text
     site.post(office.staff, path, **fields, statement="y", addressee_en="Ministry", recipients="Agency")
     assert is_statement(office)
-    assert "has a salutation but no recipient" in open_review(site)
+    assert "salutation" not in lxml.html.fromstring(open_review(site)).text_content()
     site.post(office.staff, path, **fields, addressee_en="Ministry")
     assert not is_statement(office)
 

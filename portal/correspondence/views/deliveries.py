@@ -150,7 +150,7 @@ def _parse_edition(name: str) -> EditionKind:
 def prepare(issue_id: str) -> ResponseReturnValue:
     """Record that staff sent the letter themselves."""
     act = current_actor()
-    issue = db.read(service.get_correspondence_issue, act, issue_id=issue_id)
+    issue = db.read(service.get_correspondence_issue, act, issue_id=issue_id, for_delivery=True)
     form = forms.DeliveryForm(at=act.at.astimezone(get_user_timezone()), to_text=_format_addressee(issue))
     result = submit_form(form, lambda: _save_delivery(issue, form))
     if not isinstance(result, FormRedisplay):
@@ -163,7 +163,7 @@ def prepare(issue_id: str) -> ResponseReturnValue:
 
 
 def _format_addressee(issue: IssueView) -> str:
-    if not issue.editions:
+    if not issue.editions or issue.is_statement:
         return ""
     addressee, language = issue.editions[0].projection["addressee"], current_language()
     lines = get_localized_text(addressee.get("address"), language) or ()
@@ -201,7 +201,9 @@ def _render_delivery_page(
     problems: tuple[object, ...] = (),
 ) -> ResponseReturnValue:
     view = db.read(service.get_delivery, current_actor(), delivery_id=delivery_id)
-    issue = db.read(service.get_correspondence_issue, current_actor(), issue_id=view.issue_id)
+    issue = db.read(
+        service.get_correspondence_issue, current_actor(), issue_id=view.issue_id, for_delivery=True
+    )
     senders = db.fetch(identity.get_people, filter(None, [view.dispatched_by]))
     now = current_actor().at.astimezone(get_user_timezone())
     submitted = [form for form in (dispatch_form, confirm_form, fail_form) if form is not None]

@@ -109,14 +109,9 @@ def run_preflight(
 
 
 def check_statement(full: Mapping[str, Any], works: Sequence[records.ScheduledWork]) -> Iterator[Finding]:
-    """Warn of a salutation, and of the exhibits and works that the statement's one edition leaves out."""
+    """Warn of the exhibits and works that the statement's one edition leaves out."""
     if not is_statement(full["addressee"]):
         return
-    if "supplements" not in full and any(
-        block["kind"] == "salutation" for block in records.iter_blocks(full)
-    ):
-        message = msg("This statement has a salutation but no recipient. Remove it, or add a recipient.")
-        yield Finding("statement", message, fix="text")
     for exhibit in full["exhibits"]:
         if exhibit.get("addressee_only"):
             message = msg(
