@@ -28,7 +28,7 @@ from portal.letters.models import Edition, Issue
 from portal.letters.pdf.letter import render_copy_pdf
 from portal.letters.record.dates import format_local_dates
 from portal.letters.record.images import load_record_images
-from portal.letters.record.schema import LAYOUT
+from portal.letters.record.schema import LAYOUT, add_sort_keys
 from portal.letters.record.supporters import list_all_named, list_supporters
 from portal.letters.register import queries
 from portal.letters.register.readers import get_original, list_signatory_ids
@@ -160,7 +160,7 @@ def _build_record(session: Session, copy: CurrentCopy) -> dict[str, Any]:
         record |= {"sections": {}, "paper": record.pop("pdf").get("paper") or sealed.get("paper")}
         for entry in named:  # There is no signature block to name the joint issuers.
             entry.pop("issuer", None)
-    return record
+    return add_sort_keys(record)
 
 
 def _list_entries(

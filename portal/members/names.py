@@ -126,6 +126,28 @@ def get_sort_key(member: Nameable, rule: OrderRule) -> tuple[Any, ...]:
     return _gojuon_key(member)
 
 
+def compute_sort_keys(
+    signatory: Mapping[str, Any], rule: OrderRule | str, languages: Iterable[str]
+) -> dict[str, list[Any]]:
+    """Return, by language, the key that sorts a record's signatory by the name printed in that language.
+
+    The groups of *rule* come first. Japanese has no key, as it follows the rule itself, and elsewhere
+    Japanese names tie, so that they stay in the rule's order. English always has one, for supplements.
+    A key depends on no other signatory, so it reveals nothing about those that an edition omits.
+    """
+    group: list[Any] = []
+    if rule == OrderRule.category:
+        group = [not signatory["category"], fold_latin(signatory["category"]), signatory["category"]]
+    elif rule == OrderRule.associations_first:
+        group = [signatory.get("kind") != "association"]
+    keys = {}
+    for language in sorted({"en", *languages} - {"ja"}):
+        name, tag = get_letter_names(signatory, language)[0]
+        rank, folded = _latin_key(name)
+        keys[language] = [*group, 2, ""] if tag == "ja" and rank >= 2 else [*group, rank, folded]
+    return keys
+
+
 def get_order_rule_for_language(language: str) -> OrderRule:
     """Return the sort order that readers of *language* expect: gojūon for Japanese, else alphabetical."""
     return OrderRule.gojuon if language == "ja" else OrderRule.alphabetical

@@ -30,6 +30,7 @@ from portal.letters.preflight import service as preflight
 from portal.letters.preflight.findings import OVERDUE, PASSAGE, reject_blocking
 from portal.letters.record import editions, images
 from portal.letters.record import schema as records
+from portal.letters.record.offsets import compute_utc_offsets
 from portal.letters.record.presentation import describe_presentation
 from portal.signoffs import tally
 from portal.signoffs.dto import RollLine, RoundView
@@ -185,6 +186,7 @@ def render_signer_preview(
     record = records.build_full_record(letter, issuers, (), salt="0" * 64)
     projection, _schedule = editions.project_record(record, records.EditionKind.addressee, ())
     projection["exhibits"] = details.exhibits if details else []
+    projection["utc_offsets"] = compute_utc_offsets(projection)
     return render_text_pdf(
         projection, images.load_record_images(projection, house.files.get), details, house.files.get
     )

@@ -41,7 +41,7 @@ _FIXES: Final = {
 """The parts of a record that hold entered text, each with the page that edits it."""
 _FIXED_SIZE_KEYS: Final = frozenset(
     {"edition", "commitment", "signoff", "digest", "fingerprint", "vkey", "salt", "at", "captured_at"}
-    | {"edition_salt"}
+    | {"edition_salt", "utc_offsets"}
 )
 """Keys that cannot affect whether a letter fits. The cache ignores them."""
 

@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from portal.core.digest import digest_bytes
 from portal.core.statements import is_statement
+from portal.letters.record.offsets import list_printed_times
 from portal.letters.record.redaction import (
     find_disclosing_fields,
     list_member_names,
@@ -289,6 +290,8 @@ def _project(
         "exhibits": _project_exhibits(full, edition, works),
         "commitment": compute_commitment(full),
     }
+    if "utc_offsets" in full:  # A withheld exhibit's capture time must not remain here.
+        projection["utc_offsets"] = {at: full["utc_offsets"][at] for at in list_printed_times(projection)}
     if supporters := list_supporters(full):
         projection["signatories"]["supporters"] = _project_signatories(supporters, edition)
     if full["layout"] >= 5:

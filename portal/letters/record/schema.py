@@ -19,8 +19,11 @@ from portal.core import layouts
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.i18n.categories import get_category_label
 from portal.letters.record.dates import format_local_dates
+from portal.letters.record.offsets import compute_utc_offsets
 from portal.letters.record.redaction import get_localized_name
 from portal.letters.record.schedule import ScheduleRow, is_schedule_escaped, write_schedule
+from portal.letters.record.supporters import replace_entries
+from portal.members.names import compute_sort_keys
 from portal.signoffs.rounds import coalition
 
 COPY_MARKER: Final = "Unsealed copy with the current signatories"
@@ -258,6 +261,8 @@ def build_full_record(
         **({"subject_style": dict(letter.subject_style)} if letter.subject_style else {}),
     }
     _add_optional_parts(record, letter, signatories)
+    if letter.options.get("layout", LAYOUT) >= 15:
+        record = add_sort_keys(record) | {"utc_offsets": compute_utc_offsets(record)}
     return record if counted is None else {**record, "counted": dict(counted)}
 
 
@@ -286,6 +291,17 @@ def _add_optional_parts(
     if letter.annexed and len(letter.languages) > 1:
         record["languages"] = sorted(letter.languages, key=lambda language: language != letter.prevails)
         record["annexed"] = True
+
+
+def add_sort_keys(record: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the record with each signatory's ``sort_keys``, so that rendering needs no collation rules."""
+    rule, languages = record["order"]["rule"], record["languages"]
+    return replace_entries(
+        record,
+        lambda entries: [
+            {**entry, "sort_keys": compute_sort_keys(entry, rule, languages)} for entry in entries
+        ],
+    )
 
 
 def _serialize_countersignature(signature: CountersignatureRecord) -> dict[str, Any]:

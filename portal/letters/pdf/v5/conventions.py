@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from datetime import date, datetime
+from datetime import date, datetime, timedelta, timezone
 from typing import Final
 from zoneinfo import ZoneInfo
 
@@ -36,7 +36,12 @@ def format_date(letter: LayoutContext, day: date, language: str) -> str:
 
 
 def to_local_time(letter: LayoutContext, at: str) -> datetime:
-    """Convert an RFC 3339 time to the association's time zone, or to UTC if the record names none."""
+    """Convert an RFC 3339 time to the association's time zone, or to UTC if the record names none.
+
+    From layout 15, the record has the offset of every time in the letter, so no zone data is read.
+    """
+    if (seconds := letter.record.get("utc_offsets", {}).get(at)) is not None:
+        return datetime.fromisoformat(at).astimezone(timezone(timedelta(seconds=seconds)))
     return datetime.fromisoformat(at).astimezone(ZoneInfo(letter.record.get("time_zone") or "UTC"))
 
 

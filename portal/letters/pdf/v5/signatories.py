@@ -67,7 +67,8 @@ def _prints_marked_name(letter: LayoutContext, language: str) -> bool:
 
 
 def _layout_supporters(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
-    named, name = list_supporters(letter.record), format_label("supporters", language)
+    named = _sort(letter, list_supporters(letter.record), language)
+    name = format_label("supporters", language)
     is_listed = language == letter.main_language or len(named) <= _MAX_REPEATED
     count = _format_count(letter, language, len(named), count_supporters(letter.record), is_listed=is_listed)
     title, has_list = format_label("bracketed", language, text=name, note=count), is_listed and bool(named)
@@ -127,6 +128,13 @@ def _list_named(letter: LayoutContext) -> list[Signatory]:
     if not letter.joint_issuers:
         return list(named)
     return _renumber((signatory for signatory in named if not signatory.get("issuer")), 1)
+
+
+def _sort(letter: LayoutContext, named: list[Signatory], language: str) -> list[Signatory]:
+    """From layout 15, sort and number a list for *language*. Without keys, it stays in the record's order."""
+    if letter.layout < 15:
+        return named
+    return _renumber(sorted(named, key=lambda entry: entry.get("sort_keys", {}).get(language, [])), 1)
 
 
 def _renumber(signatories: Iterable[Signatory], start: int) -> list[Signatory]:
@@ -195,7 +203,7 @@ def _count_logo_columns(letter: LayoutContext, language: str) -> int:
 
 
 def _layout_groups(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
-    named, categories = _list_named(letter), letter.record.get("categories")
+    named, categories = _sort(letter, _list_named(letter), language), letter.record.get("categories")
     style = _get_style(letter, named)
     across = _count_logo_columns(letter, language) if style == "logos" else 2 if len(named) > 1 else 1
     for category, group in groupby(named, lambda signatory: signatory["category"] if categories else None):

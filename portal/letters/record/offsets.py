@@ -1,0 +1,30 @@
+"""The UTC offsets of the times that a letter prints.
+
+From layout 15 the record stores them, so that rendering does not depend on the installed time zone data.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime, timedelta
+from typing import Any
+from zoneinfo import ZoneInfo
+
+
+def list_printed_times(record: Mapping[str, Any]) -> list[str]:
+    """Return the RFC 3339 times of a record's draft notice, countersignatures and exhibits."""
+    times = (
+        record.get("draft"),
+        *(officer["at"] for officer in record["countersignatures"]),
+        *(exhibit.get("captured_at") for exhibit in record["exhibits"]),
+    )
+    return [at for at in times if at]
+
+
+def compute_utc_offsets(record: Mapping[str, Any]) -> dict[str, int]:
+    """Return the record's ``utc_offsets``: for each printed time, its zone's seconds east of UTC."""
+    zone = ZoneInfo(record.get("time_zone") or "UTC")
+    return {
+        at: int((datetime.fromisoformat(at).astimezone(zone).utcoffset() or timedelta()).total_seconds())
+        for at in list_printed_times(record)
+    }
