@@ -54,6 +54,7 @@ from portal.ops.settings import service as stored_settings
 from portal.privacy.purge import read_retention_period
 from portal.signoffs.receipts.checkpoint import build_checkpoint_context
 from portal.signoffs.requests import codes, failed_emails, scope
+from portal.signoffs.requests.companies import has_handed_over
 from portal.signoffs.requests.former_signers import get_case_roles
 from portal.signoffs.requests.grants import GrantedRole
 from portal.signoffs.requests.link_holders import find_link_holders, find_signer_to_ask
@@ -79,6 +80,7 @@ def create_hooks(installation: Installation) -> Hooks:
         needs_second_factor=needs_second_factor,
         sso_registry=SsoRegistryAdapter(),
         supports_reauthentication=identity.supports_reauthentication,
+        has_handed_over=partial(db.fetch, has_handed_over),
         find_seat_names=find_seat_names,
         resume_seat=resume_seat,
         can_see=can_see,

@@ -169,7 +169,8 @@ def _require_same_seat() -> None:
     """Raise `StaleDataError` unless the form was opened under the currently selected seat.
 
     All tabs of a browser share one session and therefore one seat. Without this check, switching seats in one
-    tab would make a form in another tab act for the wrong company.
+    tab would make a form in another tab act for the wrong company. A signer who has handed over and stays
+    copied still acts for the same one.
     """
     if request.method in SAFE_METHODS:
         return
@@ -178,7 +179,9 @@ def _require_same_seat() -> None:
         raise StaleDataError(
             msg("No organisation is selected, or your access has ended. Select an organisation to continue.")
         )
-    if form_seat_id is not None and form_seat_id != user.seat_id:
+    if form_seat_id is None or form_seat_id == user.seat_id:
+        return
+    if not get_hooks().has_handed_over(form_seat_id, user.seat_id):
         current_label, form_label = (
             describe_seat(user.member_names, user.seat_id),
             _describe_form_seat(form_seat_id),

@@ -40,6 +40,8 @@ class Hooks:
     supports_reauthentication: Callable[[str], bool]
 
     # Seats and visibility
+    has_handed_over: Callable[[str, str], bool]
+    """Documented in `portal.signoffs.requests.companies`."""
     find_seat_names: Callable[[str, str], tuple[bool, Mapping[str, str] | None]]
     resume_seat: Callable[[Actor, str, str], str | None]
     can_see: Callable[[Actor, Mapping[str, Any]], bool]

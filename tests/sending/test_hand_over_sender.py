@@ -18,9 +18,9 @@ __all__ = ["letter"]  # fixture
 MAILBOX, PRESIDENT = "info@advisers.example", "hana@acme.example"
 
 
-def hand_over(app, email=PRESIDENT):
+def hand_over(app):
     signer = Visitor(app, MAILBOX).press("Ask someone else to sign").enter_code()
-    signer.press("Send request", name="Hana Ueda", email=email)
+    signer.press("Send request", name="Hana Ueda", email=PRESIDENT)
 
 
 def test_hand_over_from_an_unnamed_mailbox_names_its_address(app, letter):
@@ -35,8 +35,7 @@ def test_hand_over_from_an_unnamed_mailbox_names_its_address(app, letter):
 
 
 @pytest.mark.variation
-@pytest.mark.parametrize("successor", [PRESIDENT, MAILBOX])
-def test_hand_over_from_a_shared_address_names_that_companys_signer(app, letter, successor):
+def test_hand_over_from_a_shared_address_names_that_companys_signer(app, letter):
     view = letter.send([Signer("Acme, Inc.", "Taro Noda", MAILBOX), Signer("Delta Ltd", "Rin Oda", MAILBOX)])
     delta, acme = (
         {"round_id": view.id, "member_id": letter.members[key]} for key in ("Delta Ltd", "Acme, Inc.")
@@ -44,5 +43,5 @@ def test_hand_over_from_a_shared_address_names_that_companys_signer(app, letter,
     db.run(requests.resend_request, letter.staff, **delta)
     Visitor(app, MAILBOX).start_session()  # The account takes Rin Oda's name.
     db.run(requests.remind_request, replace(letter.staff, at=letter.staff.at + timedelta(days=2)), **acme)
-    hand_over(app, successor)
-    assert any("Requested by: Taro Noda" in email for email in read_mail(successor))
+    hand_over(app)
+    assert any("Requested by: Taro Noda" in email for email in read_mail(PRESIDENT))

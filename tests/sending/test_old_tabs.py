@@ -7,7 +7,7 @@ import pytest
 
 from portal import db
 from portal.signoffs import service as signoffs
-from tests.sending.link_visitor import Visitor, letter
+from tests.sending.link_visitor import JANE, Visitor, find_last, letter
 from tests.sending.review_page import open_review, press, site
 
 __all__ = ["letter", "site"]  # fixtures
@@ -65,3 +65,16 @@ def test_refused_answer_keeps_its_narrower_consent_after_a_visit_to_the_receipt(
     assert "Your answer was not sent." in jane.text
     jane.follow("Receipt").follow("Back to letter")
     assert jane.page.xpath("//input[@name='naming'][@checked]/@value") == ["unnamed"]
+
+
+def test_tabs_from_before_a_hand_over_still_act_for_the_company_but_cannot_sign(app, office):
+    round_ = office.send()
+    jane = Visitor(app).open("/sign-in").press("Email me a code", email=JANE)
+    jane.press("", email_code=find_last(JANE, r"(?m)^\s*(\d[\d ]{9,12})\s*$"))
+    jane.open(f"/rounds/{round_.id}/sign")
+    answer, comment = copy.copy(jane), copy.copy(jane)
+    jane.press("Ask someone else to sign").press("Send request", name="Omar Diaz", email="omar@acme.example")
+    answer.press("Approve and sign", title="Counsel", naming="public")
+    assert "Its signer is Omar Diaz" in answer.text
+    assert not office.column("SELECT id FROM signoff")
+    assert comment.press("Comment on the letter").status == 200

@@ -17,6 +17,14 @@ def find_company_id(session: Session, request_id: str | None) -> str | None:
     return get_company_id(session, row.member_id) if row else None
 
 
+def has_handed_over(session: Session, request_id: str, copy_id: str) -> bool:
+    """Return True if the holder of a signer's request is now copied for that company under *copy_id*."""
+    old, copy = (db.get_row(session, SignatureRequest, key) for key in (request_id, copy_id))
+    if old is None or copy is None or old.revoked_at is None or not copy.is_copy:
+        return False
+    return (old.member_id, old.email_key) == (copy.member_id, copy.email_key)
+
+
 def has_other_company(session: Session, email: str, member_id: str) -> bool:
     """Return True if the address was ever sent a request for a company other than *member_id*."""
     return bool(_query_other_company(session, address_key(email), member_id))

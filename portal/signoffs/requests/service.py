@@ -16,7 +16,7 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.assurance import Assurance
 from portal.core.encryption import Secrets
-from portal.core.errors import Conflict, NotFound
+from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
@@ -81,6 +81,10 @@ __all__ = [
 ]
 
 _IS_FOR_MEMBER: Final = ~is_supporter_id(SignatureRequest.member_id)
+_OWN_ADDRESS_MESSAGE: Final = msg(
+    "This is your own address. Enter your colleague’s. "
+    "If you share this mailbox, ask the association to change the signer."
+)
 
 
 def request_signature(
@@ -109,11 +113,14 @@ def request_signature(
     Unless *future_letters* is false, a new signer also becomes the company's. See `retire_signer` for
     *account_choice*.
 
-    Raises `ValidationError` for an invalid name or address, and `Conflict` if a signer acts too late or the
-    letter was sent again without the member.
+    Raises `ValidationError` for an invalid name or address, or a signer's own address, and `Conflict` if a
+    signer acts too late or the letter was sent again without the member.
     """
     stage = _lock_member(session, act, round_id, letter_id, member_id)
     require_still_asked(session, stage, member_id)
+    holder = None if act.is_staff else identity.find_person(session, email)
+    if holder and holder.id == act.person_id:
+        raise ValidationError([FieldError("email", _OWN_ADDRESS_MESSAGE)])
     invitee = signers.Invitee(member_id, name, email, language or "", title)
     earlier = session.scalars(dispatch.select_in_case(session, stage.campaign_id, member_id)).all()
     mailing = Mailing(

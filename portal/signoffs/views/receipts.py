@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from typing import Any, TypeVar
 
 from flask import Response, flash, get_flashed_messages, redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
+from portal.audit import log
+from portal.audit.hold import find_hold
+from portal.core.actor import system_actor
 from portal.core.digest import canonical_json
-from portal.core.errors import NotFound
+from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
-from portal.signoffs import service
+from portal.signoffs import service, tally
 from portal.signoffs.answers.next_company import find_next_company
 from portal.signoffs.receipts.labels import RECEIPT_FACTOR_LABELS, format_printed_person
 from portal.signoffs.schedule.list_summary import list_receipt_titles
@@ -23,6 +27,8 @@ from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user
 from portal.web.installation import current_log_key
 from portal.works import service as works
+
+_Proof = TypeVar("_Proof")
 
 bp.add_app_template_global(format_printed_person)
 
@@ -42,13 +48,14 @@ def receipt(signoff_id: str) -> ResponseReturnValue:
     act = current_actor()
     view = db.read(service.get_receipt, act, signoff_id=signoff_id)
     round_ = db.read(service.get_round, act, round_id=view.signoff.round_id)
-    proof = db.read(service.get_log_proof_text, act, signoff_id=signoff_id)
+    latest = db.fetch(tally.list_signoff_history, round_.id, view.signoff.member_id)[-1]
     is_new, token = bool(get_flashed_messages(category_filter=[signoff_id])), get_signed_in_user().token
     return render_template(
         "signoffs/receipt.html",
         receipt=view,
         round=round_,
-        proof=proof,
+        later=latest if latest.id != signoff_id else None,
+        has_proof=not db.fetch(find_hold) or db.read(service.get_log_proof_text, act, signoff_id=signoff_id),
         act=act,
         is_outdated=round_.state != "open"
         and db.fetch(drafting.load_letter, round_.letter_id).revisions[0].id != round_.revision_id,
@@ -74,9 +81,9 @@ def receipt_json(signoff_id: str) -> ResponseReturnValue:
 @route(bp, "/signoffs/<signoff_id>/receipt.tlog-proof", Permission.signoff_read)
 def receipt_proof(signoff_id: str) -> ResponseReturnValue:
     """Download the sign-off's audit log inclusion proof."""
-    proof = db.read(service.get_log_proof_text, current_actor(), signoff_id=signoff_id)
-    if proof is None:
-        raise NotFound(msg("The log entry has not been signed yet. Try again later."))
+    proof = _require_proof(
+        lambda: db.read(service.get_log_proof_text, current_actor(), signoff_id=signoff_id)
+    )
     return _make_download(
         proof.encode(), "text/plain; charset=utf-8", f"receipt-{signoff_id[-8:]}.tlog-proof"
     )
@@ -99,11 +106,19 @@ def receipt_paper(signoff_id: str) -> ResponseReturnValue:
 
 
 def _load_proof_document(signoff_id: str) -> Mapping[str, Any]:
-    vkey = current_log_key().vkey
-    document = db.read(service.get_proof_document, current_actor(), signoff_id=signoff_id, vkey=vkey)
-    if document is None:
+    act, vkey = current_actor(), current_log_key().vkey
+    return _require_proof(lambda: db.read(service.get_proof_document, act, signoff_id=signoff_id, vkey=vkey))
+
+
+def _require_proof(read: Callable[[], _Proof | None]) -> _Proof:
+    """Return what *read* finds, first signing a checkpoint if the worker has not yet covered the entry."""
+    if (proof := read()) is not None:
+        return proof
+    with suppress(Conflict, log.LogInconsistentError):  # Nothing is signed during a hold.
+        db.run(log.sign_checkpoint, system_actor(current_actor().at), key=current_log_key())
+    if (proof := read()) is None:
         raise NotFound(msg("The log entry has not been signed yet. Try again later."))
-    return document
+    return proof
 
 
 def _make_download(data: bytes, mimetype: str, name: str) -> Response:

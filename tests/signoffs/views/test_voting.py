@@ -37,9 +37,7 @@ def test_letter_goes_from_brief_to_countersignature_through_pages(site):
         page = site.get(site.member(n), receipt)
         assert "Fable Video 2" in page
         assert site.client(site.member(n)).get(receipt + "/receipt.json").json["format"] == "rensho/receipt/1"
-        assert (
-            site.client(site.member(n)).get(receipt + "/receipt.tlog-proof").status_code == 404
-        )  # not signed yet
+        assert site.client(site.member(n)).get(receipt + "/receipt.tlog-proof").status_code == 200
     assert "Close signing now" in site.get(staff, f"/rounds/{round_id}")
     site.post(staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
     officer = scenario.officers[0]
