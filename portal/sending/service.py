@@ -31,6 +31,7 @@ from portal.sending.drafts import (
     suggest_signers,
 )
 from portal.sending.matching import Match, inspect_signers, match_signers
+from portal.sending.missing_names import MissingName, store_missing_names
 from portal.sending.preparation import (
     bind_issuers,
     close_due_rounds,
@@ -125,6 +126,7 @@ def send_for_signature(
     copy_colleagues: bool | None = None,
     appoint: Collection[str] | None = None,
     account_choice: AccountChoice | None = None,
+    missing_names: Mapping[MissingName, str] | None = None,
 ) -> signoffs.RoundView:
     """Publish the working copy, open a vote on it and ask each signer to sign, in one transaction.
 
@@ -139,7 +141,8 @@ def send_for_signature(
     *seen* is the `Review.digest` that was displayed. *letter_options*, if given, and *order_rule* are saved
     in the campaign first. So are *issuers*, the keys of the joint issuers, which must sign besides *rule*;
     None keeps those that are marked already. See `open_round` for *accept_typed_signatories* and
-    *pause_at_deadline*, and `request_signatures` for *copy_colleagues* and *appoint*.
+    *pause_at_deadline*, `request_signatures` for *copy_colleagues* and *appoint*, and `store_missing_names`
+    for *missing_names*.
 
     Raises `ValidationError`, `StaleDataError` if *seen* is out of date, and `Conflict` if a readiness check
     fails or the letter was already sent on other terms.
@@ -149,6 +152,7 @@ def send_for_signature(
         return sent_round
     _require_current(review, seen)
     member_ids = get_or_create_members(session, act, review.matches)
+    store_missing_names(session, act, missing_names or {}, member_ids)
     options = _RequestOptions(message, about, copy_colleagues, appoint, account_choice)
     if review.letter.supplements and review.open_round:
         return _join_round(session, act, review, review.open_round, member_ids, options=options)
@@ -256,6 +260,7 @@ def circulate_letter(
     copy_colleagues: bool | None = None,
     appoint: Collection[str] | None = None,
     account_choice: AccountChoice | None = None,
+    missing_names: Mapping[MissingName, str] | None = None,
 ) -> None:
     """Publish the working copy and ask the signers' companies for comments by *deadline*. No vote is opened.
 
@@ -269,6 +274,7 @@ def circulate_letter(
     if newcomers := list_newcomers(session, act, review=review):
         require_permission(act, Permission.invitation_send, about=about)
     member_ids = get_or_create_members(session, act, review.matches)
+    store_missing_names(session, act, missing_names or {}, member_ids)
     set_options(session, act, review, letter_options, order_rule, bind_issuers(review, issuers, member_ids))
     drop_unticked(session, act, review.letter, member_ids.values())
     campaign_id, languages = review.letter.campaign_id, review.document.languages
@@ -370,6 +376,7 @@ def add_signer(
     copy_colleagues: bool | None = None,
     future_letters: bool | None = None,
     account_choice: AccountChoice | None = None,
+    missing_names: Mapping[MissingName, str] | None = None,
 ) -> signoffs.RollLine:
     """Add a company to an open vote and ask its signer to sign. An unknown company becomes a member.
 
@@ -381,6 +388,7 @@ def add_signer(
     _lock_registry(session)
     (match,) = match_signers(session, act, drafting.load_letter(session, view.letter_id), [signer], ask=False)
     member_ids = get_or_create_members(session, act, [match])
+    store_missing_names(session, act, missing_names or {}, member_ids)
     line = signoffs.add_to_roll(session, act, round_id=view.id, member_id=member_ids[match.key], notify=False)
     appoint = requests.choose_appointed(line.member_id, future_letters=future_letters)
     options = _RequestOptions("", about, copy_colleagues, appoint, account_choice)

@@ -47,7 +47,7 @@ The fees are too high. We ask you to:
 Yours sincerely,
 """
 CONTROLS = "main :is(a, button, input, select, textarea, summary):not(.unseen):visible"
-NAMES_AND_TITLES = "#letter-text, #letter-entries :is(strong, q)"
+NAMES_AND_TITLES = "#letter-text, #letter-entries > ul bdi"
 
 
 def count_words(locator):
@@ -156,9 +156,12 @@ def test_first_letter_takes_few_steps_and_shows_little_besides_the_letter(start,
         chair, journey.mail.take(CHAIR, r"https?://\S+/rounds/\w+", subject="Please countersign")[0]
     )
     shown = chair.page.locator("main").inner_text()
-    order = ("The fees are too high", "Under the Alder Tree", "Not in the letter", "Your password")
+    order = ("The fees are too high", "Not in the letter", "Alder Films", "Your password")
     assert sorted(order, key=shown.index) == list(order)
-    assert "Under the Birch Tree" not in shown
+    assert "Under the Alder Tree" not in shown
+    folded = chair.page.locator("#entry-details").text_content()
+    assert "Under the Alder Tree" in folded
+    assert "Under the Birch Tree" not in folded
     words = len(shown.split()) - count_words(chair.page.locator(NAMES_AND_TITLES))
     controls = chair.page.locator(CONTROLS).count()
     record_property("counts", (words, controls, review_controls))

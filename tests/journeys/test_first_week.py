@@ -50,7 +50,7 @@ def join_after_resend(journey, secretary, contact, corrected_name):
         secretary.page.get_by_role("row", name=contact.email).get_by_role("button", name="Resend").click()
     member = journey.add_user(contact.email, viewport=PHONE)
     member.open(journey.mail.take(contact.email, INVITATION)[0])
-    member.fill("Company name", corrected_name)
+    member.fill("Company name (English)", corrected_name)
     member.press("Join")
     member.see("You have joined")
 

@@ -3,6 +3,7 @@
 from dataclasses import replace
 from datetime import timedelta
 
+import lxml.html
 import pytest
 import sqlalchemy as sa
 
@@ -103,6 +104,23 @@ def test_sign_in_code_counts_as_joining(app, office, acme):
     assert "Check your details" in client.get(f"/invitation/{token}").text
     execute(sa.update(Invitation).values(expires_at=office.staff.at))
     assert client.get(f"/invitation/{token}").location == "/?sign_in=1"
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("language", "expected"),
+    [
+        ("en", [("Company name (English)", "Delta Ltd"), ("Company name (Japanese)", "株式会社デルタ")]),
+        ("ja", [("会社名（日本語）", "株式会社デルタ"), ("会社名（英語）", "Delta Ltd")]),
+    ],
+)
+def test_join_labels_both_names_with_the_readers_first(app, office, language, expected):
+    db.run(invite_contacts, office.staff, member_ids=[office.members["Delta Ltd"]])
+    token = find_last("legal@delta.example", r"/invitation/([\w-]+)")
+    execute(sa.update(Invitation).values(language=language))
+    page = app.test_client().get(f"/invitation/{token}", headers={"Accept-Language": language})
+    labels = lxml.html.fromstring(page.text).xpath("//label[starts-with(@for, 'name_')]")
+    assert [(label.text, label.for_element.value) for label in labels] == expected
 
 
 def test_used_invitation_leads_to_your_letters_but_grants_nothing(app, office, acme):

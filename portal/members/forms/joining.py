@@ -25,6 +25,6 @@ class JoinForm(Form):
 
     contact_name = StringField(_l("Your name"), [InputRequired()], render_kw={"autocomplete": "name"})
     contact_title = StringField(_l("Job title"), render_kw={"autocomplete": "organization-title"})
-    name_en = StringField(_l("Company name"))
-    name_ja = StringField(_l("Legal name (Japanese)"), render_kw={"lang": "ja"})
+    name_en = StringField(_l("Company name (English)"), render_kw={"lang": "en"})
+    name_ja = StringField(_l("Company name (Japanese)"), render_kw={"lang": "ja"})
     legal_name = StringField(_l("Legal name"))

@@ -144,6 +144,22 @@ def update_association_settings(
     )
 
 
+def add_association_name(session: Session, act: Actor, *, language: str, name: str) -> AssociationView:
+    """Give the association a name in *language*, unless it has one."""
+    current = get_association(session)
+    return set_association(
+        session,
+        act,
+        names={language: name, **current.names},
+        code=current.code,
+        address=current.address,
+        contact=current.contact,
+        language=current.language,
+        order_rule=current.order_rule,
+        shown=current.digest,
+    )
+
+
 # --- Members ---
 
 MEMBER_RENAMED_JOB: Final = "signoffs.report_member_rename"

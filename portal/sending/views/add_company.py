@@ -21,6 +21,7 @@ from portal.members.people.replacement import find_signer_seat
 from portal.members.people.signers import find_company_signer, is_company_signer
 from portal.sending import service
 from portal.sending.matching import Match
+from portal.sending.missing_names import MissingName, find_missing_company_name
 from portal.sending.signers import Signer
 from portal.sending.terms import find_terms
 from portal.sending.views.base import bp
@@ -50,6 +51,9 @@ class AddSignerForm(FutureLettersForm, ReplacementForm):
     """The company that ``answer`` is about."""
     answer = HiddenField()
     """The id of a similar member, or "new"."""
+    missing_name = HiddenField()
+    missing_name_of = HiddenField()
+    """The `Match.key` of the company whose missing name the page prompted for."""
 
     def get_signer(self) -> Signer:
         """Return the signer as entered."""
@@ -75,9 +79,12 @@ def add_signer(round_id: str) -> ResponseReturnValue:
     form = AddSignerForm().bind_to("add signer", round_id)
     needs_step_up = db.fetch(requests.needs_step_up, view.campaign_id)
     problems: tuple[FieldError, ...] = ()
-    status, question, signer, seat = 422, None, None, None
+    status, question, signer, seat, missing = 422, None, None, None, None
     if not (form.name.data or form.email.data) and (signer := _find_signer(act, view.letter_id, form)):
         form.name.data, form.email.data, status = signer.name, signer.email, 200
+        missing = _find_missing_name(
+            view, db.read(service.inspect_added_signer, act, round_id=round_id, signer=signer)
+        )
     elif form.validate_on_submit():
         match = form.apply_answer(
             db.read(service.inspect_added_signer, act, round_id=round_id, signer=form.get_signer())
@@ -85,9 +92,11 @@ def add_signer(round_id: str) -> ResponseReturnValue:
         form.asked.data = match.signer.company
         seat = _find_replaced_seat(match)
         choice = form.get_account_choice() if form.future_letters.data else None
+        missing = _find_missing_name(view, match)
+        must_prompt = missing and form.missing_name_of.data != missing.key and not match.problems
         if match.similar:
             status, question = 200, match
-        elif choice and seat and seat.id not in choice.offered_ids:
+        elif must_prompt or (choice and seat and seat.id not in choice.offered_ids):
             status, signer = 200, match.signer
         else:
             try:
@@ -102,6 +111,7 @@ def add_signer(round_id: str) -> ResponseReturnValue:
                     copy_colleagues=copies,
                     future_letters=form.future_letters.data,
                     account_choice=choice,
+                    missing_names={missing: form.missing_name.data or ""} if missing else None,
                 )
             except StepUpRequiredError as error:
                 status = error.status
@@ -111,9 +121,14 @@ def add_signer(round_id: str) -> ResponseReturnValue:
                 return flash_and_redirect(_describe_result(match), "signoffs.show", round_id=round_id)
     context = {"round": view, "form": form, "problems": problems, "needs_step_up": needs_step_up}
     page = render_template(
-        "sending/add_signer.html", question=question, suggested=signer, seat=seat, **context
+        "sending/add_signer.html", question=question, suggested=signer, seat=seat, missing=missing, **context
     )
     return page, status
+
+
+def _find_missing_name(view: signoffs.RoundView, match: Match) -> MissingName | None:
+    """Return the name to prompt for, once it is clear which company is meant."""
+    return None if match.similar else db.fetch(find_missing_company_name, match, tuple(view.subject))
 
 
 def _find_replaced_seat(match: Match) -> members.SeatView | None:

@@ -35,6 +35,7 @@ from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
 from portal.sending.email_preview import preview_requests
 from portal.sending.forms import CUSTOM_THRESHOLD, NO_THRESHOLD, THRESHOLD_LABELS, ReviewForm
+from portal.sending.missing_names import list_missing_names
 from portal.sending.review import list_annex_gaps, needs_note
 from portal.sending.signer_notes import list_copied_names, list_kept_names, list_typed_exceptions
 from portal.sending.terms import (
@@ -348,6 +349,10 @@ def _submit(
         "issuers": form.get_issuers(),
         "appoint": form.appoint.data or [],
         "account_choice": form.get_account_choice(),
+        "missing_names": {
+            missing: form.entries.get(f"missing_name_{missing.key}", "")
+            for missing in list_missing_names(letter_review)
+        },
     }
     if _needs_step_up(act, form, letter_review) or _changes_accounts(form, letter_review):
         act = form.verify_step_up()
@@ -487,6 +492,7 @@ def _describe_signers(act: Actor, letter_review: service.Review) -> dict[str, An
         "renamed": [
             match for match in letter_review.matches if match.is_renamed and not match.signer.member_id
         ],
+        "missing_names": list_missing_names(letter_review),
         "uncertain": [match for match in letter_review.matches if match.similar],
         "newcomers": db.read(service.list_newcomers, act, review=letter_review),
         "typed_signers": db.fetch(list_typed_exceptions, letter_review),

@@ -11,6 +11,7 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, StaleDataError
 from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission
+from portal.members.names import OrderRule, get_sort_key
 from portal.signoffs import service
 from portal.signoffs.dto import RoundView
 from portal.signoffs.forms.answers import CountersignForm, ReturnToDraftingForm
@@ -55,9 +56,10 @@ def add_differences(act: Actor, view: RoundView, problems: tuple[FieldError, ...
 
 @bp.app_template_global()
 def letter_entries(view: RoundView) -> list[entries.LetterEntry]:
-    """Return, for staff, the members and supporters that the round's letter would include."""
-    act = current_actor()
-    return db.fetch(entries.list_entries, view, act.at) if act.is_staff else []
+    """Return, for staff, the members and supporters that the round's letter would include, in its order."""
+    act, rule = current_actor(), OrderRule(view.frame["order"])
+    found = db.fetch(entries.list_entries, view, act.at) if act.is_staff else []
+    return sorted(found, key=lambda entry: (entry.line.is_supporter, get_sort_key(entry.line, rule)))
 
 
 @bp.app_template_global("list_returned_lists")

@@ -143,6 +143,8 @@ def test_status_shows_officers_and_other_staff_the_lines_that_are_not_zero(tmp_p
         "Counted but not named",
     ):
         assert line in above_form
+    order = ("Not in the letter", "Counted but not named", '<details id="entry-details">', "Amber</bdi>")
+    assert sorted(order, key=above_form.index) == list(order)
 
 
 @pytest.mark.variation

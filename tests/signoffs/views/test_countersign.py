@@ -3,6 +3,7 @@
 from dataclasses import replace
 from datetime import timedelta
 
+import lxml.html
 import pytest
 import sqlalchemy as sa
 
@@ -63,6 +64,18 @@ def test_officers_are_printed_in_the_order_of_the_users_page(site, status):  # n
     users = site.get(scenario.staff, "/association")
     assert users.index("Officer 1") < users.index("Officer 0")
     assert list_names(scenario.freeze()) == ["Officer 1", "Officer 0"]
+
+
+@pytest.mark.variation
+def test_signatories_are_listed_in_the_letters_order(site):  # noqa: F811
+    scenario = site.scenario
+    member = db.fetch(members.load_member, scenario.member_ids[0])
+    row = replace(members.MemberRow.from_view(member), reading="ワタリ")
+    db.run(members.edit_member, scenario.staff, member_id=member.id, row=row, shown=member.digest)
+    scenario.open(deadline=scenario.staff.at + timedelta(days=14))
+    page = site.get(scenario.officers[0], f"/rounds/{scenario.carry(0, 1, 2).id}")
+    names = lxml.html.fromstring(page).xpath("//*[@id='letter-entries']/ul//bdi/text()")
+    assert names == ["Company 1, Inc.", "Company 2, Inc.", "Company 0, Inc."]
 
 
 @pytest.mark.variation

@@ -1,0 +1,95 @@
+"""Find and store the names that the association or a company lacks in one of a letter's languages."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, replace
+from typing import Final
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.members import service as members
+from portal.members.names import printed_name
+from portal.members.registry.service import add_association_name
+from portal.members.registry.validation import get_member_row_errors
+from portal.sending.matching import Match
+from portal.sending.review import Review
+from portal.signoffs.answers.entry import wants_latin_name
+
+ASSOCIATION_KEY: Final = "association"
+
+
+@dataclass(frozen=True)
+class MissingName:
+    """A name to prompt for. ``key`` is a `Match.key` or `ASSOCIATION_KEY`; ``original`` is the fallback."""
+
+    key: str
+    language: str
+    original: str
+
+
+def _find_missing_name(
+    key: str, names: Mapping[str, str], languages: Collection[str], *, expects_japanese: bool
+) -> MissingName | None:
+    original = printed_name(names, "en")
+    if not names.get("en") and wants_latin_name(original, languages):
+        return MissingName(key, "en", original)
+    if expects_japanese and not names.get("ja") and "ja" in languages and len(languages) > 1:
+        return MissingName(key, "ja", original)
+    return None
+
+
+def find_missing_company_name(
+    session: Session, match: Match, languages: Collection[str]
+) -> MissingName | None:
+    """Return the name that the company lacks, if any. Only a company in Japan needs a Japanese name."""
+    country = match.member.country if match.member else members.get_default_country(session)
+    return _find_missing_name(match.key, match.names, languages, expects_japanese=country == "JP")
+
+
+def list_missing_names(review: Review) -> list[MissingName]:
+    """Return the missing names, starting with the association's, unless a supplement has frozen them."""
+    senders = [] if review.letter.supplements else [review.frame["association"]["names"]]
+    languages = review.document.languages
+    found = [
+        *(_find_missing_name(ASSOCIATION_KEY, names, languages, expects_japanese=True) for names in senders),
+        *(
+            _find_missing_name(line.member_id, line.names, languages, expects_japanese=line.country == "JP")
+            for line in review.lines
+            if line.member_id not in review.asked
+        ),
+    ]
+    return [missing for missing in found if missing]
+
+
+def store_missing_names(
+    session: Session, act: Actor, entered: Mapping[MissingName, str], member_ids: Mapping[str, str]
+) -> None:
+    """Add the names that are not blank to the registry, replacing none. Raises `ValidationError`.
+
+    *member_ids* has the ids of new members by `Match.key`.
+    """
+    for missing, text in entered.items():
+        if not (name := " ".join(text.split())):
+            continue
+        _validate_name(missing, name)
+        if missing.key == ASSOCIATION_KEY:
+            add_association_name(session, act, language=missing.language, name=name)
+        else:
+            member = members.load_member(session, member_ids.get(missing.key, missing.key))
+            row = replace(members.MemberRow.from_view(member), names={missing.language: name, **member.names})
+            members.edit_member(
+                session, act, member_id=member.id, row=row, shown=member.digest, require_reading=False
+            )
+
+
+def _validate_name(missing: MissingName, name: str) -> None:
+    row = members.MemberRow({missing.language: name})
+    messages = [error.sentence for error in get_member_row_errors(row, require_reading=False)]
+    if wants_latin_name(name, [missing.language]):
+        messages.append(msg("Enter the name in Latin letters, or leave it empty."))
+    if messages:
+        raise ValidationError([FieldError(missing.original, message) for message in messages])
