@@ -200,6 +200,7 @@ def build_draft(
 def propose_email(draft: EmailDraft, *, again: bool = False) -> dict[str, Any]:
     """Return the defaults for the fields of `LetterEmail`, except ``edition``.
 
+    Every enclosure is attached, even if it does not fit, so that none is left out unnoticed.
     After a failure, start from that email, so that only the address needs correcting. With *again*, include
     the addresses that already have the letter.
     """
@@ -215,7 +216,11 @@ def propose_email(draft: EmailDraft, *, again: bool = False) -> dict[str, Any]:
         "subject": unsent[0].subject if unsent else draft.subject,
         "note": notes.get((False, draft.main.edition is EditionKind.public), draft.main.note),
         "copy_note": notes.get((True, True), draft.copy.note),
-        "exhibits": [n for n, file in draft.main.attachable.items() if file.exhibit.sha256 in digests],
+        "exhibits": [
+            file.exhibit.number
+            for file in draft.main.exhibit_pdfs
+            if (file.exhibit.sha256 in digests if unsent else file.exhibit.is_enclosure)
+        ],
     }
 
 

@@ -20,7 +20,7 @@ from portal.core.permissions import Permission
 from portal.drafting.models import Revision, UploadedPdf
 from portal.drafting.text.document import Block, BlockKind, Document, FinishedPdf, Section
 from portal.drafting.text.inline import escape_inline
-from portal.lib.pdf.uploads.service import UNPRINTED_MARK, CleanedPdf
+from portal.lib.pdf.uploads.service import CleanedPdf, list_text_notices
 from portal.lib.storage.store import FileStore
 from portal.notifications.content.composition import get_attachment_limit
 
@@ -54,16 +54,6 @@ def build_pdf_document(cleaned: CleanedPdf, subject: str, language: str) -> Docu
 def list_pdf_notices(cleaned: CleanedPdf, *, uses_graph: bool = False) -> list[LazyMessage]:
     """Return what staff must be told about an upload, apart from its changed pages."""
     removed = msg("The file’s digital signature was removed. The letter is sealed when it is issued.")
-    scans = [
-        str(number)
-        for number, paragraphs in enumerate(cleaned.texts, 1)
-        if all(text.startswith(UNPRINTED_MARK) for text in paragraphs)
-    ]
-    unchecked = msg(
-        "No text was found on these pages, which may be scans: %(pages)s. They cannot be checked for "
-        "signatories or withheld names, so read them yourself.",
-        pages=", ".join(scans),
-    )
     limit = get_attachment_limit(uses_graph=uses_graph)
     large = msg(
         "The issued letter may be too large to email, because the limit is %(limit)s MB. "
@@ -71,17 +61,8 @@ def list_pdf_notices(cleaned: CleanedPdf, *, uses_graph: bool = False) -> list[L
         limit=f"{limit / 1_000_000:g}",
     )
     is_large = len(cleaned.data) + _APPENDED_BYTES > limit
-    notices = ((removed, cleaned.had_signature), (unchecked, scans), (large, is_large))
-    hidden = [
-        msg("Hidden text on page %(n)s: “%(text)s”", n=n, text=text)
-        if text
-        else msg(
-            "Hidden text on page %(n)s: a mark covers part of a scan or picture, which remains in the file.",
-            n=n,
-        )
-        for n, text in cleaned.hidden_text
-    ]
-    return hidden + [notice for notice, applies in notices if applies]
+    notices = ((removed, cleaned.had_signature), (large, is_large))
+    return list_text_notices(cleaned) + [notice for notice, applies in notices if applies]
 
 
 def store_pdf(

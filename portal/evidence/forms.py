@@ -3,13 +3,24 @@
 from __future__ import annotations
 
 from datetime import UTC
+from functools import cached_property
 from typing import Any, Self
 
 from flask_babel import lazy_gettext as _l
 from flask_wtf.file import FileField, FileRequired
-from wtforms import BooleanField, DateTimeLocalField, HiddenField, SelectField, StringField, TextAreaField
+from wtforms import (
+    BooleanField,
+    DateTimeLocalField,
+    HiddenField,
+    RadioField,
+    SelectField,
+    StringField,
+    TextAreaField,
+)
 from wtforms.validators import InputRequired, Length, Optional
 
+from portal.core.digest import digest_bytes
+from portal.evidence.enclosures import UnchosenVersionError, prepare_enclosure
 from portal.evidence.service import ExhibitView, ExpectedExhibit
 from portal.evidence.validation import MAX_LENGTHS
 from portal.web.forms import Form, validate_year
@@ -18,6 +29,11 @@ from portal.web.parameters import get_upload_name
 
 _WITH_SECONDS = "%Y-%m-%dT%H:%M:%S"
 _MAX_CHOICES = 2_000
+_VERSION_LABELS = {
+    "cleaned": _l("The cleaned file, without comments, marks or document properties"),
+    "original": _l("The original, with any comments and author names, which are not searched"),
+    "neither": _l("Do not add this file"),
+}
 
 
 def _limit(name: str) -> list[Any]:
@@ -86,15 +102,51 @@ class ExhibitForm(ExhibitDescriptionForm):
     )
     still = FileField(_l("Image for the letter"))
     pictured = BooleanField(_l("Include an image in the letter"), default=True)
+    pdf_version = RadioField(_l("File to enclose"), choices=(), validate_choice=False)
+    """Each value ends in the file's digest, so that an answer never applies to another file."""
+
+    @cached_property
+    def upload(self) -> bytes:
+        """The content of the submitted file."""
+        return bytes(self.file.data.read()) if self.file.data else b""
+
+    @property
+    def chosen_version(self) -> Any:
+        """The answer that was given for this file, if any."""
+        version, _, digest = (self.pdf_version.data or "").partition(" ")
+        return version if version in _VERSION_LABELS and digest == digest_bytes(self.upload) else None
+
+    def read_exhibit(self, sha256: str | None = None) -> dict[str, Any]:
+        """Return the arguments for `service.add_exhibit`, with the file cleaned if it is an enclosure.
+
+        If staff must choose a version, fill in the choices and raise `UnchosenVersionError`.
+        """
+        values = self.values | {"sha256": sha256}
+        details = {name: values[name] for name in ("data", "file_name", "captured_at", "url", "sha256")}
+        try:
+            enclosure = prepare_enclosure(**details, version=self.chosen_version)
+        except UnchosenVersionError as error:
+            self._offer_versions(can_clean=error.can_clean)
+            raise
+        if enclosure and self.chosen_version:  # Another field may be rejected, and the answer must stay.
+            self._offer_versions(can_clean=enclosure.text is not None or self.chosen_version == "cleaned")
+        return values | {"enclosure": enclosure}
+
+    def _offer_versions(self, *, can_clean: bool) -> None:
+        self.pdf_version.choices = [
+            (f"{version} {digest_bytes(self.upload)}", label)
+            for version, label in _VERSION_LABELS.items()
+            if can_clean or version != "cleaned"
+        ]
 
     @property
     def values(self) -> dict[str, Any]:
-        """The submitted values, as keyword arguments for `service.add_exhibit`."""
+        """The submitted values, with the file as it was uploaded."""
         at = self.captured_at.data
         return {
             **super().values,
             "captured_at": at.replace(tzinfo=get_user_timezone()).astimezone(UTC) if at else None,
-            "data": self.file.data.read(),
+            "data": self.upload,
             "file_name": get_upload_name(self.file.data),
             "still": self.still.data.read() if self.still.data else None,
             "pictured": bool(self.pictured.data),

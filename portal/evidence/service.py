@@ -32,6 +32,7 @@ from portal.core.errors import FieldError, NotFound, StaleDataError, ValidationE
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
+from portal.evidence.enclosures import EnclosedPdf, prepare_enclosure
 from portal.evidence.models import Exhibit
 from portal.evidence.validation import validate_texts
 from portal.lib.pdf.image_resize import resize_to_jpeg
@@ -54,6 +55,7 @@ class ExhibitView:
     member that offered it, which other members must not learn. Unless ``has_capture_time``, nobody stated a
     time: ``captured_at`` is then when the exhibit was added, and must not be shown as its capture time.
     ``is_enclosure`` marks a PDF that was cleaned, or whose original staff chose to enclose.
+    ``file_text`` is the text of its pages.
     """
 
     id: str
@@ -76,6 +78,7 @@ class ExhibitView:
     added_at: datetime | None = None
     has_capture_time: bool = True
     is_enclosure: bool = False
+    file_text: str | None = None
 
     @property
     def is_pdf(self) -> bool:
@@ -123,6 +126,7 @@ def add_exhibit(
     pictured: bool = True,
     work: str | None = None,
     addressee_only: bool = False,
+    enclosure: EnclosedPdf | None = None,
 ) -> ExhibitView:
     """Add an exhibit. Its file is stored before the row is committed.
 
@@ -132,15 +136,21 @@ def add_exhibit(
     title. If *addressee_only*, the public edition shows nothing but the exhibit's number. If *captured_at*
     is None, the letter states no capture time.
 
+    A PDF that `prepare_enclosure` takes for an enclosure is cleaned. Pass its result as *enclosure*, so that
+    the transaction does not wait for that.
+
     Raise `ValidationError` for invalid input, including a file that does not match *sha256*.
     """
     require_permission(act, Permission.exhibit_add)
     campaigns.get_campaign(session, act, campaign_id)
     texts = clean_texts(title=title, note=note or {}, url=url, prompt=prompt, product=product, work=work)
-    captured_at = captured_at or _NO_CAPTURE_TIME
-    errors = validate_capture(act.at, captured_at, data, sha256, still if pictured else None)
+    errors = validate_capture(act.at, captured_at or act.at, data, sha256, still if pictured else None)
     if problems := [*validate_texts(texts), *errors]:
         raise ValidationError(problems)
+    enclosure = enclosure or prepare_enclosure(
+        data, file_name, captured_at=captured_at, url=url, sha256=sha256
+    )
+    data, captured_at = enclosure.data if enclosure else data, captured_at or _NO_CAPTURE_TIME
     campaigns.lock_campaign(session, campaign_id)
     existing = session.scalars(sa.select(Exhibit).where(Exhibit.campaign_id == campaign_id)).all()
     identity = (digest_bytes(data), captured_at, texts["title"])
@@ -159,6 +169,8 @@ def add_exhibit(
         sha256=files.put(data),
         file_name=file_name[:200],
         size=len(data),
+        is_enclosure=enclosure is not None,
+        file_text=enclosure.text if enclosure else None,
         picture=_store_image(files, still or data) if pictured else None,
         added_at=act.at,
         added_by=act.person_id,
@@ -166,7 +178,7 @@ def add_exhibit(
     session.add(row)
     session.flush()
     _log_file_event(session, act, "evidence:exhibit:added", row)
-    _hide_new_secrets(session, act, row, {**texts, "file_name": row.file_name})
+    _hide_new_secrets(session, act, row, {**texts, "file_name": row.file_name, "file_text": row.file_text})
     return _to_view(row)
 
 
@@ -242,9 +254,24 @@ def map_exhibit_texts(exhibit: Mapping[str, Any]) -> dict[str, str]:
 
     Search the work with ``is_title``, because the title may be only part of it: “Bloom (2019)”.
     """
-    fields = ("title", "note", "url", "prompt", "product", "product_version", "file_name", "work")
+    fields = (
+        "title",
+        "note",
+        "url",
+        "prompt",
+        "product",
+        "product_version",
+        "file_name",
+        "file_text",
+        "work",
+    )
     texts = list_strings([exhibit.get(name) for name in fields])
     return {text: f"“{text}”" if text == exhibit.get("work") else text for text in texts}
+
+
+def map_file_texts(session: Session, campaign_id: str) -> dict[int, str]:
+    """Map the number of each enclosure to its file's text, which rounds do not freeze. No access check."""
+    return {view.number: view.file_text for view in load_exhibits(session, campaign_id) if view.file_text}
 
 
 def list_staying_texts(session: Session, campaign_id: str) -> set[str]:
@@ -262,13 +289,13 @@ def map_sent_texts(session: Session, campaign_id: str, sent: Sequence[Mapping[st
     """Return `map_exhibit_texts` for the exhibits that were *sent*, both as frozen and as they were typed."""
     numbers = {exhibit["number"] for exhibit in sent}
     texts = {key: text for exhibit in sent for key, text in map_exhibit_texts(exhibit).items()}
-    words = [key.split() for key in texts]  # A round tidies the spacing, and has no file names.
+    words = [key.split() for key in texts]  # A round tidies the spacing, and has no files.
     return texts | {
         key: text
         for view in load_exhibits(session, campaign_id, include_removed=True)
         if view.number in numbers
         for key, text in map_exhibit_texts(vars(view)).items()
-        if key == view.file_name or key.split() in words
+        if key in {view.file_name, view.file_text} or key.split() in words
     }
 
 
@@ -525,4 +552,5 @@ def _to_view(row: Exhibit) -> ExhibitView:
         row.added_at,
         has_capture_time,
         row.is_enclosure,
+        row.file_text,
     )

@@ -21,6 +21,7 @@ from portal.correspondence.letter_email import LetterEmail
 from portal.correspondence.models import Delivery
 from portal.evidence import offers
 from portal.evidence import service as evidence
+from portal.evidence.enclosures import EnclosedPdf
 from portal.letters.record.schema import EditionKind
 from portal.notifications.delivery import deliver_due
 from portal.notifications.models import Message
@@ -65,6 +66,7 @@ def issue_with_exhibits(scenario, installation):
                 scenario.staff,
                 title={"en": title},
                 addressee_only=title == "Figures",
+                enclosure=EnclosedPdf(data) if title == "Survey" else None,
                 **details,
             )
     return IssuedLetterFixture(scenario, installation)
@@ -148,7 +150,8 @@ def test_each_reader_gets_exactly_the_files_of_its_edition(office, monkeypatch, 
             )
         page = office.open(f"/send?edition={edition}")
         (form,) = page.xpath("//main//form")
-        assert "exhibits" not in dict(form.form_values())
+        ticked = [int(value) for name, value in form.form_values() if name == "exhibits"]
+        assert ticked == [office.exhibits["Survey"].number]
         assert f"Exhibit {office.exhibits['Catalogue'].number} is too large" in page.text_content()
         ticks = form.xpath(".//input[@name='exhibits']/@value")
         data = {**dict(form.form_values()), "to": TO, "cc": CC, "exhibits": ticks}
@@ -183,6 +186,21 @@ def test_exhibit_goes_to_several_addresses_in_each_field(office):
     )
     deliveries = office.issued.run(letter_email.send_letter, email=message, house=office.issued.installation)
     assert [len(one.exhibit_files) for one in deliveries] == [1] * 4
+
+
+def test_enclosure_is_attached_by_default_and_never_left_out_silently(office, monkeypatch):
+    def send():
+        message = LetterEmail([TO], [CC])
+        return office.issued.run(letter_email.send_letter, email=message, house=office.issued.installation)
+
+    with monkeypatch.context() as patch:
+        limit = office.issued.letter.editions[0].size + 1
+        patch.setattr(letter_email, "get_attachment_limit", lambda **_transport: limit)
+        with pytest.raises(ValidationError) as error:
+            send()
+    assert error.value.problems[0].where == "exhibits"
+    digests = [[file.digest for file in delivery.exhibit_files] for delivery in send()]
+    assert digests == [[office.exhibits["Survey"].sha256]] * 2
 
 
 def test_exhibit_that_the_edition_cannot_enclose_is_rejected(office, monkeypatch):

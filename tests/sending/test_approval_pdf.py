@@ -21,6 +21,7 @@ from tests.letters.pdf.form_records import RECORD
 from tests.lib.pdf.poppler import extract_pdf_pages, extract_pdf_text, strip_whitespace
 from tests.sending.link_visitor import YAMADA, Visitor, circulate, execute, letter  # noqa: F401 - a fixture
 from tests.signoffs.requests.helpers import configure
+from tests.support.pdf_files import make_pdf
 
 pytestmark = pytest.mark.integration
 
@@ -141,8 +142,7 @@ def test_enclosure_needs_only_a_title_and_a_file_and_states_no_capture_time(app,
     staff = client_of(app, letter.staff)
     path = f"/campaigns/{letter.letter.campaign_id}/exhibits"
     for _ in range(2):
-        submit(staff, f"{path}/new", title_en="Survey", file=(io.BytesIO(b"%PDF-1.7"), "survey.pdf"))
-    assert "is issued, you can attach this PDF" in staff.get(path).text
+        submit(staff, f"{path}/new", title_en="Survey", file=(io.BytesIO(make_pdf("Results")), "survey.pdf"))
     (exhibit,) = db.read(evidence.list_exhibits, letter.staff, campaign_id=letter.letter.campaign_id)
     assert (exhibit.has_capture_time, exhibit.captured_at) == (False, exhibit.added_at)
     letter.send()

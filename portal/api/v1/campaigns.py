@@ -32,6 +32,7 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.evidence import service as evidence
+from portal.evidence.enclosures import EnclosedPdf, PdfVersion, prepare_enclosure
 from portal.letters.installation import Installation
 from portal.members import service as members
 
@@ -164,8 +165,20 @@ class ExhibitEntry(RequestModel):
     """A new exhibit and its file. Texts are keyed by language."""
 
     title: LocalizedShortText
-    captured_at: Instant
+    captured_at: Annotated[
+        Instant | None,
+        Field(
+            description="A PDF without this or `url` is an enclosure: it is cleaned and sent with the letter."
+        ),
+    ] = None
     file: Upload
+    pdf_version: Annotated[
+        PdfVersion | None,
+        Field(
+            description="Encloses this version of a PDF. Required if cleaning would change a page, remove a "
+            "digital signature or fail, or if a page has covered text or none."
+        ),
+    ] = None
     note: LocalizedLongText = Field(default_factory=dict)
     url: LongText | None = None
     prompt: Annotated[str, Field(max_length=10_000)] | None = None
@@ -209,6 +222,9 @@ class Exhibit(ResponseModel):
     size: int
     sha256: str
     addressee_only: bool = False
+    is_enclosure: Annotated[
+        bool, Field(description="If true, the file is sent with the letter by default.")
+    ] = False
 
 
 def _serialize_campaign(view: campaigns.CampaignView) -> Campaign:
@@ -299,18 +315,36 @@ def list_exhibits(session: Session, act: Actor, campaign_id: Id, paging: Paging)
     return paging.page(map(Exhibit.of, evidence.list_exhibits(session, act, campaign_id=campaign_id)))
 
 
+def _prepare_upload(act: Actor, body: ExhibitEntry) -> EnclosedPdf | None:
+    require_permission(act, Permission.exhibit_add)
+    return prepare_enclosure(
+        body.file.read(),
+        body.file.safe_name,
+        captured_at=body.captured_at,
+        url=body.url,
+        version=body.pdf_version,
+    )
+
+
 @api.route(
     "POST /campaigns/{campaign_id}/exhibits",
     WRITE,
     msg("Add exhibit"),
     creates="/exhibits/{id}",
     most_bytes=MAX_UPLOAD_REQUEST_BYTES,
+    prepare=_prepare_upload,
 )
 def add_exhibit(
-    session: Session, act: Actor, campaign_id: Id, body: ExhibitEntry, house: Installation
+    session: Session,
+    act: Actor,
+    campaign_id: Id,
+    body: ExhibitEntry,
+    house: Installation,
+    prepared: EnclosedPdf | None,
 ) -> Exhibit:
     """Add an exhibit. It gets the next number. Its file and capture time cannot be changed later."""
-    values = body.model_dump(exclude={"file"}) | {"data": body.file.read(), "file_name": body.file.safe_name}
+    values = body.model_dump(exclude={"file", "pdf_version"})
+    values |= {"data": body.file.read(), "file_name": body.file.safe_name, "enclosure": prepared}
     return Exhibit.of(
         evidence.add_exhibit(session, act, campaign_id=campaign_id, files=house.files, **values)
     )

@@ -87,7 +87,10 @@ class OutgoingLetter(RequestModel):
     ] = None
     exhibits: Annotated[
         list[Annotated[int, Field(ge=1, le=100_000), ACCEPT_WHOLE_FLOAT]] | None,
-        Field(description="The numbers of the exhibits to attach. Each email gets those of its edition."),
+        Field(
+            description="The numbers of the exhibits to attach. Default: every enclosure. Each "
+            "email gets those of its edition."
+        ),
     ] = None
     again: Annotated[bool, Field(description="Also send to addresses that already have the letter.")] = False
 

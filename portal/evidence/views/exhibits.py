@@ -28,6 +28,7 @@ from portal.evidence.forms import (
     build_offer_form,
 )
 from portal.evidence.service import ExpectedExhibit
+from portal.lib.pdf.uploads.service import clean_pdf
 from portal.lib.storage.store import FileStore
 from portal.members import service as members
 from portal.web.access import route
@@ -84,22 +85,27 @@ def new(campaign_id: str) -> ResponseReturnValue:
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
     form = ExhibitForm()
     if form.validate_on_submit():
+        if "preview" in request.form:
+            return _send_cleaned(form)
+        if form.chosen_version == "neither":
+            return flash_and_redirect(_added_message([]), "evidence.index", campaign_id=campaign_id)
         with form.catch_errors(ValidationError, inline=False):
             exhibit = db.run(
-                service.add_exhibit, act, campaign_id=campaign_id, files=get_exhibit_store(), **form.values
+                service.add_exhibit,
+                act,
+                campaign_id=campaign_id,
+                files=get_exhibit_store(),
+                **form.read_exhibit(),
             )
-            message = (
-                msg(
-                    "Exhibit %(n)s added. Once a letter that includes it is issued, you can attach this PDF "
-                    "when you send it to the recipient.",
-                    n=exhibit.number,
-                )
-                if exhibit.is_pdf and not campaign.is_statement
-                else msg("Exhibit %(n)s added.", n=exhibit.number)
-            )
+            message = msg("Exhibit %(n)s added.", n=exhibit.number)
             return flash_and_redirect(message, "evidence.index", campaign_id=campaign_id)
     page = render_template("evidence/new.html", campaign=campaign, form=form, problems=form.problems)
     return page, form.status_code
+
+
+def _send_cleaned(form: ExhibitForm) -> ResponseReturnValue:
+    """Send the form's file as it would be after cleaning, so that staff can check it before they choose."""
+    return make_download_response(clean_pdf(form.upload).data, "cleaned.pdf", "application/pdf")
 
 
 @route(bp, "/exhibits/<exhibit_id>/edit", Permission.exhibit_add, methods=("GET", "POST"))
@@ -287,9 +293,9 @@ class BulkExhibitRow:
         if not self.form.validate():
             return None
         expected = self.described
-        expected_values = {"number": expected.number, "sha256": expected.sha256} if expected else {}
-        values = {**self.form.values, **expected_values}
+        number, sha256 = (expected.number, expected.sha256) if expected else (None, None)
         try:
+            values = self.form.read_exhibit(sha256) | {"number": number}
             return db.run(
                 service.add_exhibit, act, campaign_id=campaign_id, files=get_exhibit_store(), **values
             ).number
@@ -306,13 +312,18 @@ def several(campaign_id: str) -> ResponseReturnValue:
     rows, added = _build_rows(act, campaign_id), list[int]()
     submitted = form.validate_on_submit()
     if submitted:
+        for row in rows:
+            if request.form.get("preview") == row.form.file.name:
+                return _send_cleaned(row.form)
+        declined = [row for row in rows if row.form.chosen_version == "neither"]
+        rows = [row for row in rows if row not in declined]
         filled_rows = [
             row for row in rows if row.form.has_file or (row.described is None and row.form.has_input)
         ]
         numbers = {id(row): row.add(act, campaign_id) for row in filled_rows}
         added = [number for number in numbers.values() if number is not None]
         rows = [row for row in rows if numbers.get(id(row)) is None]
-        if added and not any(row.described or row.has_errors for row in rows):
+        if (added or declined) and not any(row.described or row.has_errors for row in rows):
             return _redirect_back(campaign_id, _added_message(added))
     page = render_template(
         "evidence/several.html",
@@ -341,7 +352,8 @@ def _build_rows(act: Actor, campaign_id: str) -> list[BulkExhibitRow]:
 
 
 def _added_message(added: Sequence[int]) -> LazyMessage:
-    return msg_plural("%(n)s exhibit added.", "%(n)s exhibits added.", len(added))
+    message = msg_plural("%(n)s exhibit added.", "%(n)s exhibits added.", len(added))
+    return message if added else msg("The file was not added.")
 
 
 def _redirect_back(campaign_id: str, message: LazyMessage) -> ResponseReturnValue:

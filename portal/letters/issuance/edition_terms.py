@@ -10,6 +10,7 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns.secrets import list_terms, quote_exhibits
 from portal.evidence.offers import list_offered_titles
+from portal.evidence.service import map_file_texts
 from portal.letters.record.editions import find_omitted_fields, get_edition_exhibits, get_hidden_content
 from portal.letters.record.redaction import list_member_names
 from portal.letters.record.schema import VISIBLE_CONSENTS, EditionKind, ScheduledWork
@@ -48,11 +49,15 @@ class EditionTerms:
     staying: TermIndex = _NO_TERMS
     blanked: Sequence[Mapping[str, Any]] = ()
     """The exhibits that an earlier letter omitted."""
+    file_texts: Mapping[int, str] | None = None
+    """The text of each enclosure, by exhibit number."""
 
     def search_exhibit(self, exhibit: Mapping[str, Any], field: str, *, stays: bool = False) -> list[Mention]:
         """Return the mentions in one *field* that the case's letters have not already shown."""
         unprinted = self.staying if stays else self.exhibits
         indexes = [self.narrowed] if exhibit in self.printed else [self.narrowed, unprinted]
+        if self.file_texts and "title" in exhibit:  # An untitled placeholder has no file.
+            exhibit = {**exhibit, "file_text": self.file_texts.get(exhibit["number"])}
         return [one for index in indexes for one in index.find(exhibit.get(field), is_title=field == "work")]
 
 
@@ -100,6 +105,7 @@ def load_edition_terms(
         withholding_ids=frozenset(key for term in secret for key in term.owner_ids),
         narrowed=TermIndex(narrowed, shown, own_text),
         printed=printed,
+        file_texts=map_file_texts(session, campaign_id) if full["exhibits"] else None,
         blanked=[exhibit for earlier in standing for exhibit in _list_blanked(earlier[0], edition)],
         staying=TermIndex(
             secret - shown if in_exhibits else (), shown, [own_text, earlier_texts, quote_exhibits(printed)]

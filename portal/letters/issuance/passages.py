@@ -22,7 +22,12 @@ from portal.letters.record.schema import EditionKind, ScheduledWork
 from portal.letters.record.supporters import list_all_named
 from portal.lib.mentions import Mention, Term
 from portal.signoffs.disclosure.matcher import Matcher, TermKind
-from portal.signoffs.disclosure.passages import EXHIBIT_FIELDS, iter_letter_mentions, list_letter_texts
+from portal.signoffs.disclosure.passages import (
+    EXHIBIT_FIELDS,
+    SEARCHED_EXHIBIT_FIELDS,
+    iter_letter_mentions,
+    list_letter_texts,
+)
 from portal.signoffs.disclosure.promises import uses_frozen_search, was_shown
 from portal.signoffs.dto import SignoffView
 
@@ -228,7 +233,7 @@ class PassageReview:
         return [
             (exhibit["number"], mention)
             for exhibit in editions.get_edition_exhibits(self.full, edition)
-            for field in EXHIBIT_FIELDS
+            for field in SEARCHED_EXHIBIT_FIELDS
             if (exhibit["number"], field) not in omitted
             for mention in self.terms[edition].search_exhibit(
                 exhibit, field, stays=exhibit["number"] in self.told_ids

@@ -22,7 +22,7 @@ from portal.campaigns.signing_rounds import list_staying_exhibits
 from portal.core.digest import digest_of
 from portal.drafting import service as drafting
 from portal.evidence.offers import list_offered_titles
-from portal.evidence.service import map_exhibit_texts
+from portal.evidence.service import map_exhibit_texts, map_file_texts
 from portal.lib.company_names import get_base_key
 from portal.lib.mentions import Term, TermIndex
 from portal.lib.title_keys import fold, list_short_titles
@@ -33,7 +33,7 @@ from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.consents import Listing, Naming
 from portal.signoffs.disclosure.matcher import Matcher, Mention, PrefixCollector, TermKind
 from portal.signoffs.disclosure.passages import (
-    EXHIBIT_FIELDS,
+    SEARCHED_EXHIBIT_FIELDS,
     iter_exhibit_mentions,
     iter_letter_mentions,
     list_letter_texts,
@@ -134,7 +134,7 @@ def get_mention_notice(
         return in_text, [
             mention
             for exhibit in staff_exhibits
-            for field in EXHIBIT_FIELDS
+            for field in SEARCHED_EXHIBIT_FIELDS
             for mention in _find(exhibit_index, exhibit.get(field), is_title=field == "work")
         ]
 
@@ -151,10 +151,16 @@ def get_mention_notice(
     )
 
 
+def _list_exhibits_with_text(session: Session, view: RoundView) -> list[Mapping[str, Any]]:
+    exhibits = list_enclosed_exhibits(view.frame)
+    texts = map_file_texts(session, view.campaign_id) if exhibits else {}
+    return [{**exhibit, "file_text": texts.get(exhibit["number"])} for exhibit in exhibits]
+
+
 def _list_staff_exhibits(session: Session, view: RoundView, member_id: str) -> list[Mapping[str, Any]]:
     return [
         exhibit
-        for exhibit in list_enclosed_exhibits(view.frame)
+        for exhibit in _list_exhibits_with_text(session, view)
         if "salt" not in exhibit
         and not is_hidden(session, view.campaign_id, list(map_exhibit_texts(exhibit)), member_id)
     ]
@@ -180,8 +186,8 @@ def find_title_mentions(
     found: list[tuple[int | None, str]] = [(None, one.passage) for one in _find_in_text(session, view, index)]
     found += [
         (exhibit["number"], mention.passage)
-        for exhibit in list_enclosed_exhibits(view.frame)
-        for field in EXHIBIT_FIELDS
+        for exhibit in _list_exhibits_with_text(session, view)
+        for field in SEARCHED_EXHIBIT_FIELDS
         for mention in _find(index, exhibit.get(field), is_title=field == "work")
     ]
     return list(dict.fromkeys(found))

@@ -9,6 +9,8 @@ from typing import Any, Final
 from portal.signoffs.disclosure.matcher import Matcher, Mention, TermKind
 
 EXHIBIT_FIELDS: Final = ("title", "note", "url", "prompt", "product_version", "work")
+SEARCHED_EXHIBIT_FIELDS: Final = (*EXHIBIT_FIELDS, "file_text")
+"""Adds the text of an enclosure, which goes with the letter but is not printed in it."""
 
 
 @dataclass(frozen=True)

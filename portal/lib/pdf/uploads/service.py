@@ -87,6 +87,30 @@ def clean_pdf(data: bytes) -> CleanedPdf:
     )
 
 
+def list_text_notices(cleaned: CleanedPdf) -> list[LazyMessage]:
+    """Describe the text that the pages hide, and the pages that have no text to search."""
+    scans = [
+        str(number)
+        for number, paragraphs in enumerate(cleaned.texts, 1)
+        if all(text.startswith(UNPRINTED_MARK) for text in paragraphs)
+    ]
+    unchecked = msg(
+        "No text was found on these pages, which may be scans: %(pages)s. They cannot be checked for "
+        "signatories or withheld names, so read them yourself.",
+        pages=", ".join(scans),
+    )
+    hidden = [
+        msg("Hidden text on page %(n)s: “%(text)s”", n=n, text=text)
+        if text
+        else msg(
+            "Hidden text on page %(n)s: a mark covers part of a scan or picture, which remains in the file.",
+            n=n,
+        )
+        for n, text in cleaned.hidden_text
+    ]
+    return [*hidden, unchecked] if scans else hidden
+
+
 def render_pages(data: bytes, numbers: Iterable[int], width: int = 1240) -> list[bytes]:
     """Return a WebP image of each page in *numbers* that exists, counting from 1.
 
