@@ -84,14 +84,17 @@ class LetterOptionsForm(Form):
 
 
 def format_addressee(addressee: Mapping[str, Any]) -> dict[str, str]:
-    """Return the value of each field of `RecipientForm`. The address is shown in one language."""
+    """Return the value of each field of `RecipientForm`. ``address`` is the first that is not Japanese."""
+    addresses = dict(addressee.get("address") or {})
+    japanese = addresses.pop("ja", ())
     return {
         **{
             f"{name}_{code}": (addressee.get(key) or {}).get(code, "")
             for name, key in (("addressee", "names"), ("office", "office"), ("person", "person"))
             for code in ("en", "ja")
         },
-        "address": "\n".join(next(iter((addressee.get("address") or {}).values()), [])),
+        "address": "\n".join(next(iter(addresses.values()), [])),
+        "address_ja": "\n".join(japanese),
         "recipients": format_recipients(addressee),
         "cc": "\n".join(addressee.get("cc") or ()),
     }
@@ -118,6 +121,9 @@ class RecipientForm(Form):
         _l("For the attention of (Japanese, optional)"), validators=[Optional(), Length(max=200)]
     )
     address = TextAreaField(_l("Postal address (optional)"), validators=[Optional(), Length(max=1000)])
+    address_ja = TextAreaField(
+        _l("Postal address (Japanese, optional)"), validators=[Optional(), Length(max=1000)]
+    )
     recipients = TextAreaField(
         _l("Additional recipients (optional)"), validators=[Optional(), Length(max=5000)]
     )
@@ -125,13 +131,16 @@ class RecipientForm(Form):
 
     def read_addressee(self) -> dict[str, Any]:
         """Return the addressee, without its email address."""
-        lines = [line.strip() for line in (self.address.data or "").splitlines() if line.strip()]
+        lines, japanese = (
+            [line.strip() for line in (field.data or "").splitlines() if line.strip()]
+            for field in (self.address, self.address_ja)
+        )
         return {
             "names": self._by_language("addressee")
             or {"en": ""},  # A blank name is an error; no name is a statement.
             "office": self._by_language("office") or None,
             "person": self._by_language("person") or None,
-            "address": {"en": lines},
+            "address": {"en": lines} | ({"ja": japanese} if japanese else {}),
             **parse_recipients(self.recipients.data or ""),
             "cc": (self.cc.data or "").splitlines(),
         }

@@ -17,6 +17,7 @@ from portal.campaigns.forms import (
     InvitationResponseForm,
     InviteForm,
     LeaveForm,
+    RecipientForm,
     StageForm,
     format_addressee,
 )
@@ -105,8 +106,9 @@ def _save_settings(
     campaign = service.get_campaign(session, act, campaign_id)
     form.merge_stored(_read_stored_fields(campaign))
     values = form.values()
-    # The form shows the address in one language. Unless it is edited, the others are kept.
-    if values["addressee"]["address"] == {"en": _to_form_data(campaign)["address"].splitlines()}:
+    # The form shows the address in two languages. Unless it is edited, any others are kept.
+    shown = RecipientForm(None, data=_to_form_data(campaign), meta={"csrf": False}).read_addressee()
+    if values["addressee"]["address"] == shown["address"]:
         values["addressee"]["address"] = campaign.addressee.get("address") or {}
     saved = service.update_campaign(session, act, campaign_id=campaign_id, **values)
     return describe_removed_details(values["addressee"], saved.addressee)

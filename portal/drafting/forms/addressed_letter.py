@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any, Final
 
 from flask_babel import lazy_gettext as _l
 from wtforms import StringField, TextAreaField
 from wtforms.validators import Length, StopValidation
 
-from portal.campaigns.recipients import format_recipients, parse_recipients
+from portal.campaigns.recipients import format_recipients, is_same_or_respelled, parse_recipients
 from portal.core.i18n.messages import get_localized_text
 from portal.drafting.forms.letters import NewLetterForm
-from portal.drafting.imports.addressees import MAX_ADDRESS, build_addressee, suggest_addressee
+from portal.drafting.imports.addressees import (
+    MAX_ADDRESS,
+    build_addressee,
+    detect_addressee,
+    suggest_addressee,
+)
 from portal.drafting.imports.conventions import RECIPIENT_LABEL
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.reader import ImportedLetter
+from portal.drafting.imports.translations import merge_addressee, report_unused_lines
 
 _RECIPIENT_DETAILS: Final = frozenset({"person", "office", "address", "recipients"})
 
@@ -62,9 +69,28 @@ class AddressedLetterForm(NewLetterForm):
         )
         return next((label[0].strip() for label in labels if label), "")
 
-    def read_addressee(self) -> dict[str, Any]:
-        """Return the addressee as it was entered. It has no names if the recipient was left empty."""
+    def confirm_import(self, upload: tuple[bytes, str] | None) -> ImportedLetter | None:
+        """Return the letter, with a notice of any recipients that only its translation has."""
+        imported = super().confirm_import(upload)
+        if imported is None or self.translation is None:
+            return imported
+        unused = report_unused_lines(detect_addressee(self.translation), self.read_addressee())
+        return replace(imported, notices=(*imported.notices, *unused))
 
+    def read_addressee(self) -> dict[str, Any]:
+        """Return the addressee, with a translation's own. It has no names if the recipient was left empty.
+
+        A recipient that was typed in place of the first file's applies to both languages.
+        """
+        entered = self._read_entered()
+        if self.translation and self.pending and entered["names"]:
+            code = "ja" if "ja" in self.translation.texts else "en"
+            has_japanese = "ja" in {*self.pending.texts, code}
+            if has_japanese and is_same_or_respelled(entered, detect_addressee(self.pending)):
+                return merge_addressee(entered, detect_addressee(self.translation), code)
+        return entered
+
+    def _read_entered(self) -> dict[str, Any]:
         def split(name: str) -> list[str]:
             return [line.strip() for line in (self[name].data or "").splitlines() if line.strip()]
 

@@ -56,9 +56,9 @@ _RECIPIENT_FIELDS: Final = ("addressee", "person", "office", "address", "recipie
 _LIST_FIELDS: Final = frozenset({"address", "recipients", "cc"})
 
 
-def read_upload() -> tuple[bytes, str] | None:
+def read_upload(field: str = "file") -> tuple[bytes, str] | None:
     """Return the uploaded file's content, cut just past the size limit, and its name, or None."""
-    upload = request.files.get("file")
+    upload = request.files.get(field)
     if upload is None or not upload.filename:
         return None
     return upload.read(max(MAX_BYTES, MAX_PDF_BYTES) + 1), get_upload_name(upload)

@@ -21,7 +21,8 @@ from portal.core.i18n.dates import format_day, to_local_time
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.drafting import search
 from portal.drafting.finished_pdf import list_pdf_notices
-from portal.drafting.forms.imports import ImportForm, get_upload_store
+from portal.drafting.forms.imports import ImportForm, get_upload_store, read_upload
+from portal.drafting.forms.parts_page import PrintedBlock, arrange_blocks
 from portal.drafting.forms.recipient import EditorRecipientForm
 from portal.drafting.forms.rich_text import RichTextField
 from portal.drafting.imports.languages import DETECTED_LANGUAGES
@@ -33,10 +34,12 @@ from portal.drafting.imports.reader import (
     ImportedLetter,
     build_letter,
     import_cleaned_pdf,
+    import_file,
     import_text,
 )
-from portal.drafting.imports.service import list_losses, set_subject
+from portal.drafting.imports.service import drop_removal_notice, list_losses, set_subject
 from portal.drafting.imports.staged_pdf import discard_staged_pdf, find_cleaned_pdf, stage_cleaned_pdf
+from portal.drafting.imports.translations import add_translation
 from portal.drafting.prosemirror import EditorMode
 from portal.drafting.text.blocks import list_entries
 from portal.drafting.text.document import MAX_SUBJECT, Document, SubjectStyle
@@ -192,6 +195,10 @@ class NewLetterForm(LetterFileForm):
         default="paste",
         validate_choice=False,
     )
+    translation_file = FileField(
+        _l("Translation (optional)"),
+        render_kw={"accept": ",".join(suffix for suffix in FILE_SUFFIXES if suffix != ".pdf")},
+    )
     # The import checks the length. With ``maxlength``, a browser would cut a pasted letter short.
     text = RichTextField(_l("Paste your letter"), mode=EditorMode.body)
     from_editor = HiddenField(filters=[lambda flag: "1" if flag or request.form.get("text_document") else ""])
@@ -210,6 +217,14 @@ class NewLetterForm(LetterFileForm):
         ],
         validators=[Optional()],
     )
+
+    translation: ImportedLetter | None = None
+    """The second file, with its parts as they were guessed."""
+
+    @property
+    def translated_blocks(self) -> list[PrintedBlock]:
+        """The blocks of ``translation``, in the order in which they are printed."""
+        return arrange_blocks(self.translation.assignments if self.translation else (), ())
 
     def offer_copies(self, act: Actor) -> None:
         """List the letters that can be copied, and remove the option if there are none."""
@@ -240,7 +255,9 @@ class NewLetterForm(LetterFileForm):
             message = msg("Either paste your letter or choose a file.")
             raise ValidationError([FieldError("text", message)])
         if not text.strip():
-            return super().import_letter(upload, parts)
+            imported = super().import_letter(upload, parts)
+            self.translation = self.translation or self._import_translation(imported)
+            return imported
         source = f"#\n\n{text}"
         try:
             if self.from_editor.data and len(source) <= MAX_SOURCE:
@@ -252,8 +269,32 @@ class NewLetterForm(LetterFileForm):
         except ValidationError as error:
             raise ValidationError([FieldError("text", p.sentence) for p in error.problems]) from error
 
+    def _import_translation(self, original: ImportedLetter) -> ImportedLetter | None:
+        """Import the second file, if there is one. Raises `ValidationError`."""
+        if (upload := read_upload("translation_file")) is None:
+            return None
+        if original.pdf or upload[0].startswith(b"%PDF"):
+            message = msg(
+                "A PDF cannot be combined with a second file. Upload two Word files, or one PDF with both "
+                "languages."
+            )
+            raise ValidationError([FieldError("translation_file", message)])
+        try:
+            translation = import_file(*upload, letterhead=self._load_letterhead())
+        except ValidationError as error:
+            raise ValidationError(
+                [FieldError("translation_file", p.sentence) for p in error.problems]
+            ) from error
+        if shared := [code for code in translation.texts if code in original.texts]:
+            message = msg(
+                "Both files are in %(language)s. Choose a translation in another language.",
+                language=get_localized_language_name(shared[0]),
+            )
+            raise ValidationError([FieldError("translation_file", message)])
+        return drop_removal_notice(translation)
+
     def confirm_import(self, upload: tuple[bytes, str] | None) -> ImportedLetter | None:
-        """Return the letter as `ImportForm.confirm_import` does, with the subject that the field holds."""
+        """Return the letter as `ImportForm.confirm_import` does, with its subject and any translation."""
         imported = super().confirm_import(upload)
         if imported is None:
             return None
@@ -262,8 +303,10 @@ class NewLetterForm(LetterFileForm):
         text = replace(text, subject_style=SubjectStyle(style) if style else None)
         subject = " ".join(self.subject.data.split())
         if self._was_rejected(Part.subject) and text.subject_style is SubjectStyle.unprinted:
-            return replace(imported, texts={**imported.texts, language: replace(text, subject=subject)})
-        return set_subject(replace(imported, texts={**imported.texts, language: text}), subject)
+            imported = replace(imported, texts={**imported.texts, language: replace(text, subject=subject)})
+        else:
+            imported = set_subject(replace(imported, texts={**imported.texts, language: text}), subject)
+        return add_translation(imported, self.translation) if self.translation else imported
 
     def detect_values(self, imported: ImportedLetter) -> dict[str, str]:
         """Return the letter's subject. That of a PDF is only suggested here, where the user checks it."""
@@ -274,8 +317,8 @@ class NewLetterForm(LetterFileForm):
 
     @property
     def needs_input(self) -> bool:
-        """Whether the subject is missing and has not been asked for."""
-        return not (self.subject.data or self.was_reviewed)
+        """Whether the subject is missing or there is a translation, and the parts page has not been shown."""
+        return not self.was_reviewed and (not self.subject.data or self.translation is not None)
 
     def validate_subject(self, field: StringField) -> None:
         """Require a subject once the user has been asked for one."""
@@ -298,12 +341,13 @@ def _read_pairs(field: HiddenField, kind: type[_Code]) -> list[tuple[_Code, str]
         raise ValidationError([FieldError("text", message)]) from error
 
 
-def build_edit_form(languages: Iterable[str]) -> Any:
+def build_edit_form(languages: Sequence[str]) -> Any:
     """Build a form class with, for each language, the text and the base version and text for merging."""
 
     class EditForm(LetterFileForm, EditorRecipientForm):
         """The working copy in all languages."""
 
+        letter_languages = tuple(languages)
         image = FileField(_l("PNG or JPEG file"), render_kw={"accept": "image/png,image/jpeg"})
         image_description = StringField(_l("Description of the image (printed as its caption)"))
         paste_notices = HiddenField()

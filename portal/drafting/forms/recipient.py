@@ -18,10 +18,11 @@ from portal.campaigns.signing_rounds import has_live_round
 from portal.core.actor import Actor
 from portal.core.i18n.salutations import strip_honorific
 from portal.drafting.docx.inside_address import format_inside_address
-from portal.drafting.imports.addressees import detect_addressee
+from portal.drafting.imports.addressees import detect_addressee, is_japanese
 from portal.drafting.imports.losses import Loss
 from portal.drafting.imports.parts import Assignment, Part
 from portal.drafting.imports.reader import ImportedLetter
+from portal.drafting.imports.translations import merge_addressee, report_unused_lines
 
 
 class EditorRecipientForm(RecipientForm):
@@ -29,6 +30,7 @@ class EditorRecipientForm(RecipientForm):
 
     opened_recipient = HiddenField()
     """The first ``saved_recipient`` of the page. Autosave may since have stored a half-typed name."""
+    letter_languages: Sequence[str] = ()
 
     def show_recipient(self, addressee: Mapping[str, Any]) -> None:
         """Fill in the stored addressee."""
@@ -42,6 +44,8 @@ class EditorRecipientForm(RecipientForm):
         """Fill in a file's inside address and copies. Return the letter without the notice about them."""
         if not self.saved_recipient.data:
             return imported
+        if len(imported.texts) < len(self.letter_languages) and not imported.source_digest:
+            return self._import_translated_recipient(imported)
         for letter in [_with_address(imported, text) for text in imported.edited_addresses] or [imported]:
             self.cc.data = "\n".join(letter.copies) or self.cc.data
             if not any(self._correct_lines(letter.recipient_lines, stored, code) for code in letter.texts):
@@ -51,6 +55,19 @@ class EditorRecipientForm(RecipientForm):
         return replace(
             imported, notices=tuple(one for one in imported.notices if one.loss is not Loss.recipient)
         )
+
+    def _import_translated_recipient(self, imported: ImportedLetter) -> ImportedLetter:
+        """Fill in the addressee of one of several languages, and report the lines that cannot be used."""
+        [language, *_], detected = imported.texts, detect_addressee(imported)
+        # The languages other than Japanese share one version, which is that of the first.
+        if language in {"ja", next(code for code in self.letter_languages if code != "ja")}:
+            self._merge_recipient(detected, "ja" if language == "ja" else "en")
+        unused = report_unused_lines(detected, self.read_addressee())
+        return replace(imported, notices=(*imported.notices, *unused))
+
+    def _merge_recipient(self, detected: Mapping[str, Any], code: str) -> None:
+        for name, value in format_addressee(merge_addressee(self.read_addressee(), detected, code)).items():
+            self[name].data = value
 
     def _correct_lines(self, lines: Sequence[str], stored: Mapping[str, Any], language: str) -> bool:
         """If each line resembles the one that the letter prints, put it in the same field and return True."""
@@ -70,11 +87,15 @@ class EditorRecipientForm(RecipientForm):
         new, old = (set(map(strip_honorific, list_address_lines(one))) for one in (detected, stored))
         if new <= old:
             return
-        for name in ("addressee", "office", "person"):
-            code = "ja" if "ja" in detected["names"] and self[f"{name}_ja"].data else "en"
-            self[f"{name}_{code}"].data = values[f"{name}_ja"] or values[f"{name}_en"]
-        for name in ("address", "recipients"):
-            self[name].data = values[name] or self[name].data
+        if self.addressee_en.data and self.addressee_ja.data:
+            self._merge_recipient(
+                detected, "ja" if any(map(is_japanese, list_address_lines(detected))) else "en"
+            )
+            return
+        kept = {name for name in ("address", "recipients", "cc") if not values[name]}
+        for name, value in values.items():
+            if name.removesuffix("_ja") not in kept:
+                self[name].data = value
 
     def list_recipient_edits(self) -> list[str]:
         """Return the keys of the addressee that were edited in this form."""

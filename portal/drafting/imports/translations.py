@@ -1,0 +1,114 @@
+"""Combine a letter with its translation, so that each language keeps its own addressee. No I/O.
+
+An addressee is edited in two versions: "ja" for a Japanese text, and "en" for any other.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any, Final
+
+from portal.campaigns.recipients import list_address_lines
+from portal.core.i18n.messages import get_localized_text
+from portal.core.i18n.salutations import strip_honorific
+from portal.drafting.imports.addressees import is_japanese
+from portal.drafting.imports.conventions import PUBLIC_BODY
+from portal.drafting.imports.losses import ImportNotice, Loss, summarize_losses
+from portal.drafting.imports.reader import ImportedLetter
+from portal.drafting.text.document import SubjectStyle
+
+_NAME_KEYS: Final = ("names", "office", "person")
+_LOCALIZED_KEYS: Final = (*_NAME_KEYS, "address")
+_TITLE_AND_NAME: Final = re.compile(r"(.*(?:長|官|大臣|役|者|員|事|代表|CEO))\s+(\S.*\S\s*[様殿])")
+
+
+def add_translation(original: ImportedLetter, translation: ImportedLetter) -> ImportedLetter:
+    """Return both as one letter, in which *original* prevails. Its subject names an untitled translation."""
+    subject = next(iter(original.texts.values())).subject
+    texts = {
+        code: text if text.subject else replace(text, subject=subject, subject_style=SubjectStyle.unprinted)
+        for code, text in translation.texts.items()
+    }
+    return replace(
+        original,
+        texts={**original.texts, **texts},
+        notices=(*original.notices, *translation.notices),
+        assignments=(*original.assignments, *translation.assignments),
+        signatories=original.signatories or translation.signatories,
+        images={**original.images, **translation.images},
+    )
+
+
+def merge_addressee(current: Mapping[str, Any], detected: Mapping[str, Any], code: str) -> dict[str, Any]:
+    """Return *current* with *detected* as its version *code*, unless that version has all of its lines.
+
+    The other version stays. Both share the further recipients and copies, so a new version only fills an
+    empty list.
+    """
+    merged, versions = dict(current), _split_versions(current)
+    old = versions[code]
+    new = {key: get_localized_text(detected.get(key), code) for key in _LOCALIZED_KEYS}
+    if not _list_lines(new) <= _list_lines(old):
+        versions[code] = new | {"address": new["address"] or old["address"]}
+        if versions["en"]["names"] and _has_honorific(versions["ja"]):
+            _align_lines(versions["en"], versions["ja"])
+        for key in _LOCALIZED_KEYS:
+            merged[key] = {language: version[key] for language, version in versions.items() if version[key]}
+    for key, *related in (("recipients", "recipient_lines"), ("cc",)):
+        if detected.get(key) and (old["names"] or not current.get(key)):
+            merged |= {name: detected[name] for name in (key, *related)}
+    return merged
+
+
+def report_unused_lines(
+    detected: Mapping[str, Any], addressee: Mapping[str, Any]
+) -> tuple[ImportNotice, ...]:
+    """Return a notice of the lines of a file's recipients and copies that *addressee* does not print."""
+    printed = " ".join([*list_address_lines(addressee), *addressee["cc"]])
+    lines = [*list_address_lines(detected), *detected["cc"]]
+    unused = (line for line in lines if not all(word in printed for word in strip_honorific(line).split()))
+    return summarize_losses((Loss.preamble, line) for line in unused)
+
+
+def _split_versions(addressee: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
+    """Return each version's own details. A Japanese addressee without a translation may use either code."""
+    texts = {key: addressee.get(key) or {} for key in _LOCALIZED_KEYS}
+    is_translated = {"en", "ja"} <= texts["names"].keys()
+    if not is_translated and (
+        "ja" in texts["names"] or any(is_japanese(texts[key].get("en", "")) for key in _NAME_KEYS)
+    ):
+        texts = {key: {"ja": get_localized_text(text, "ja")} for key, text in texts.items()}
+    return {code: {key: text.get(code, "") for key, text in texts.items()} for code in ("en", "ja")}
+
+
+def _list_names(version: Mapping[str, Any]) -> list[str]:
+    return [version[key] for key in _NAME_KEYS if version[key]]
+
+
+def _list_lines(version: Mapping[str, Any]) -> set[str]:
+    return set(map(strip_honorific, [*_list_names(version), *version["address"]]))
+
+
+def _has_honorific(version: Mapping[str, Any]) -> bool:
+    return any(strip_honorific(line) != line for line in _list_names(version))
+
+
+def _align_lines(english: dict[str, Any], japanese: dict[str, Any]) -> None:
+    """Give both versions the same fields, because a letter fills an empty one from the other language.
+
+    A Japanese job title gets its own line if the English one has. Any lines still left over are joined.
+    """
+    en, ja = _list_names(english), _list_names(japanese)
+    if len(ja) < len(en) and japanese["address"] and PUBLIC_BODY.search(japanese["address"][-1]):
+        *japanese["address"], body = japanese["address"]
+        ja.insert(0, body)
+    if len(ja) < len(en) and (match := _TITLE_AND_NAME.fullmatch(ja[-1])):
+        ja[-1:] = match.groups()
+    count = min(len(en), len(ja))
+    keys = ("names", "person") if count == 2 and english["person"] else _NAME_KEYS[:count]
+    en[count - 1 :] = [", ".join(reversed(en[count - 1 :]))]
+    ja[count - 1 :] = [" ".join(ja[count - 1 :])]
+    for version, lines in ((english, en), (japanese, ja)):
+        version.update(dict.fromkeys(_NAME_KEYS, "") | dict(zip(keys, lines, strict=True)))
