@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 
 from flask import request
 
@@ -11,9 +11,9 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, StaleDataError
 from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission
-from portal.members.names import OrderRule, get_sort_key
+from portal.members.names import OrderRule, compute_sort_keys, get_sort_key
 from portal.signoffs import service
-from portal.signoffs.dto import RoundView
+from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.forms.answers import CountersignForm, ReturnToDraftingForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.rounds import deferral, progress
@@ -57,9 +57,17 @@ def add_differences(act: Actor, view: RoundView, problems: tuple[FieldError, ...
 @bp.app_template_global()
 def letter_entries(view: RoundView) -> list[entries.LetterEntry]:
     """Return, for staff, the members and supporters that the round's letter would include, in its order."""
-    act, rule = current_actor(), OrderRule(view.frame["order"])
+    act = current_actor()
     found = db.fetch(entries.list_entries, view, act.at) if act.is_staff else []
-    return sorted(found, key=lambda entry: (entry.line.is_supporter, get_sort_key(entry.line, rule)))
+    language = act.language if act.language in view.subject else next(iter(view.subject))
+    return sorted(found, key=lambda entry: _get_position(view, entry.line, language))
+
+
+def _get_position(view: RoundView, line: RollLine, language: str) -> tuple[object, ...]:
+    """Return the key that sorts *line* as the letter's list in *language* does."""
+    rule = OrderRule(view.frame["order"])
+    keys = compute_sort_keys(asdict(line), rule, [language]) if view.frame.get("layout", 0) >= 15 else {}
+    return line.is_supporter, keys.get(language, []), get_sort_key(line, rule)
 
 
 @bp.app_template_global("list_returned_lists")

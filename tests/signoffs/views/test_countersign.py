@@ -67,7 +67,9 @@ def test_officers_are_printed_in_the_order_of_the_users_page(site, status):  # n
 
 
 @pytest.mark.variation
-def test_signatories_are_listed_in_the_letters_order(site):  # noqa: F811
+@pytest.mark.parametrize(("layout", "order"), [(14, [1, 2, 0]), (15, [0, 1, 2])])
+def test_signatories_are_listed_in_the_letters_order(site, monkeypatch, layout, order):  # noqa: F811
+    monkeypatch.setattr("portal.core.layouts.CURRENT", layout)
     scenario = site.scenario
     member = db.fetch(members.load_member, scenario.member_ids[0])
     row = replace(members.MemberRow.from_view(member), reading="ワタリ")
@@ -75,7 +77,7 @@ def test_signatories_are_listed_in_the_letters_order(site):  # noqa: F811
     scenario.open(deadline=scenario.staff.at + timedelta(days=14))
     page = site.get(scenario.officers[0], f"/rounds/{scenario.carry(0, 1, 2).id}")
     names = lxml.html.fromstring(page).xpath("//*[@id='letter-entries']/ul//bdi/text()")
-    assert names == ["Company 1, Inc.", "Company 2, Inc.", "Company 0, Inc."]
+    assert names == [f"Company {n}, Inc." for n in order]
 
 
 @pytest.mark.variation
