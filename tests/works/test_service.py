@@ -102,7 +102,8 @@ def test_rows_can_be_appended_to_or_replace_the_draft(scenario):
     scenario.fill(scenario.one, MIST)
     upload_id = upload(scenario, scenario.one).id
     db.run(works.confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=upload_id, add=True)
-    assert draft_titles(scenario, scenario.one) == [(1, "霧の灯台守"), (2, "Mist"), (3, "Salt")]
+    # Number 3 is reserved for the file's invalid row.
+    assert draft_titles(scenario, scenario.one) == [(1, "霧の灯台守"), (2, "Mist"), (4, "Salt")]
     scenario.fill(scenario.one, ROCKET)
     assert draft_titles(scenario, scenario.one) == [(1, "潮騒ロケット")]
 
