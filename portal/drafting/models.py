@@ -230,6 +230,9 @@ class SentDraft(Base):
 
     revision_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("revision.id"), primary_key=True)
     member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), primary_key=True)
+    addressee: Mapped[Any] = mapped_column(
+        Json, nullable=True, comment="the recipients when it was first sent; null before version 2.0"
+    )
 
 
 class DiscussionSettings(Base):

@@ -2,19 +2,47 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.drafting.models import Revision, SentDraft
+from portal.campaigns.service import load_campaign
+from portal.drafting.models import Letter, Revision, SentDraft
 
 
 def record_sent_drafts(session: Session, sent: Iterable[tuple[str, str]]) -> None:
-    """Record pairs of a revision's id and a member's id. Idempotent. The caller checks access."""
-    if rows := [{"revision_id": revision, "member_id": member} for revision, member in sorted(set(sent))]:
-        session.execute(db.dialect_insert(session, SentDraft).on_conflict_do_nothing(), rows)
+    """Record pairs of a revision's id and a member's id, with the current recipients.
+
+    A pair that is already recorded stays as it is. The caller checks access.
+    """
+    if not (pairs := sorted(set(sent))):
+        return
+    query = sa.select(Revision.id, Letter.campaign_id).join(Letter, Letter.id == Revision.letter_id)
+    addressees = {
+        key: omit_addresses(load_campaign(session, campaign_id).addressee)
+        for key, campaign_id in session.execute(query.where(Revision.id.in_(dict(pairs)))).all()
+    }
+    rows = [{"revision_id": key, "member_id": member, "addressee": addressees[key]} for key, member in pairs]
+    session.execute(db.dialect_insert(session, SentDraft).on_conflict_do_nothing(), rows)
+
+
+def omit_addresses(addressee: Mapping[str, Any]) -> dict[str, Any]:
+    """Return who gets the letter, without the main recipient's postal and email addresses."""
+    return {
+        key: addressee[key] for key in ("names", "office", "person", "recipients", "cc") if key in addressee
+    }
+
+
+def list_sent_addressees(
+    session: Session, letter_id: str, member_ids: Collection[str]
+) -> list[dict[str, Any]]:
+    """Return the recipients of each of the letter's drafts that the members were sent, newest first."""
+    query = sa.select(SentDraft.addressee).join_from(SentDraft, Revision).order_by(Revision.number.desc())
+    query = query.where(Revision.letter_id == letter_id, SentDraft.member_id.in_(member_ids))
+    return list(filter(None, session.scalars(query)))
 
 
 def select_sent_drafts(revision_ids: Collection[str], member_ids: Collection[str]) -> sa.Select[str]:

@@ -3,15 +3,17 @@
 import io
 
 import pytest
+import sqlalchemy as sa
 
 from portal import db
+from portal.campaigns import service as campaigns
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.discussion import comments
 from portal.drafting.visibility import Audience
 from tests.application.small_app import client_of, submit
 from tests.drafting.docx.word_editor import WordSimulator
-from tests.sending.link_visitor import JANE, YAMADA, Visitor, circulate, read_mail
+from tests.sending.link_visitor import JANE, YAMADA, Visitor, circulate, execute, read_mail
 from tests.signoffs.requests.helpers import configure
 from tests.support.scenarios.shared_draft import read_form
 
@@ -37,6 +39,54 @@ def test_company_sees_changes_since_the_last_draft_that_it_was_sent(app, office)
     assert list_insertions(Visitor(app, YAMADA)) == ["Kindly", "were"]
     office.send()
     assert list_insertions(Visitor(app)) == []
+
+
+def readdress(office, /, **changes):
+    view = db.fetch(campaigns.load_campaign, office.letter.campaign_id)
+    values = {key: getattr(view, key) for key in ("title", "summary", "order_rule")}
+    values["addressee"] = {**view.addressee, **changes}
+    db.run(campaigns.update_campaign, office.staff, campaign_id=view.id, **values)
+
+
+def test_company_is_told_that_the_recipient_changed_since_its_draft(app, office):
+    notice = "since your company was sent a draft. Earlier draft Ministry Now The Daily Courier"
+    circulate(office, ONLY_ACME)
+    readdress(office, names={"en": "The Daily Courier"})
+    assert notice in Visitor(app).text
+    office.send()
+    assert notice in Visitor(app).text
+    assert "Ministry" not in Visitor(app, YAMADA).text
+    jane = Visitor(app).start_session()
+    assert notice in jane.text
+    jane.press("Approve and sign", title="Counsel", naming="public")
+    assert notice not in jane.follow("Back to letter").text
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("changes", "is_shown"),
+    [
+        ({"cc": ["The Daily Courier"]}, True),
+        ({"recipients": ["Toll Board"]}, True),
+        ({"person": {"en": "Noel Marsh"}}, True),
+        ({"names": {}, "person": None}, True),
+        ({"address": {"en": ["1 Quay Street"]}, "office": {"en": "Minister"}}, False),
+        ({"names": {"en": "Ministry", "ja": "港湾省"}, "email": "office@ministry.example"}, False),
+    ],
+)
+def test_only_a_change_of_who_gets_the_letter_is_shown(app, office, changes, is_shown):
+    readdress(office, person={"en": "Ida Voss"})
+    circulate(office)
+    readdress(office, **changes)
+    assert ("The recipients have changed" in Visitor(app).text) is is_shown
+
+
+@pytest.mark.variation
+def test_draft_that_was_sent_before_recipients_were_stored_shows_no_change(app, office):
+    circulate(office)
+    execute(sa.text("UPDATE sent_draft SET addressee = NULL"))
+    readdress(office, names={"en": "The Daily Courier"})
+    assert "The recipients have changed" not in Visitor(app).text
 
 
 @pytest.mark.variation

@@ -42,7 +42,9 @@ from portal.signoffs.answers.preparation import (
 )
 from portal.signoffs.answers.signer_names import Correction, find_own_correction
 from portal.signoffs.answers.unseen_changes import (
+    Recipients,
     UnseenChanges,
+    find_recipient_change,
     get_changes_since_last_round,
     get_unseen_changes,
 )
@@ -138,6 +140,8 @@ class SigningPage:
     changed_parts: Sequence[str] = ()
     """What has changed besides the text since the company was first asked: see `list_changed_parts`."""
     exhibit_changes: Sequence[LazyMessage] = ()
+    readdressed: tuple[Recipients, Recipients] | None = None
+    """See `find_recipient_change`."""
 
     @property
     def change_notes(self) -> list[LazyMessage]:
@@ -235,6 +239,7 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
         request=request,
         since=own.context.since,
         changed_parts=list_parts_changed_earlier(session, view, line.member_id),
+        readdressed=find_recipient_change(session, view, line.member_id),
         exhibit_changes=describe_exhibit_changes(session, view, line.member_id),
         entry=entry,
         mentions=get_mention_notice(
@@ -366,6 +371,7 @@ def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:
         request=link,
         since=get_changes_since_last_round(session, view, link.member_id),
         changed_parts=list_parts_changed_earlier(session, view, link.member_id),
+        readdressed=find_recipient_change(session, view, link.member_id),
         exhibit_changes=describe_exhibit_changes(session, view, link.member_id),
         entry=build_entry(session, view.frame, link.member_id, link.name, {}),
         mentions=get_mention_notice(session, view, line),

@@ -5,15 +5,18 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.campaigns.recipients import get_recipient_lists, is_same_or_respelled, list_address_lines
+from portal.campaigns.service import load_campaign
 from portal.core.actor import Actor
 from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
 from portal.drafting.discussion.policy import find_last_discussed
-from portal.drafting.sent_drafts import select_sent_drafts
+from portal.drafting.sent_drafts import list_sent_addressees, omit_addresses, select_sent_drafts
 from portal.drafting.text import redline
 from portal.members.member_merge import list_company_ids
 from portal.signoffs.dto import RoundView
@@ -38,6 +41,42 @@ class UnseenChanges:
     notes: tuple[str, ...] = ()
     was_approved: bool = False
     was_draft: bool = False
+
+
+@dataclass(frozen=True)
+class Recipients:
+    """The lines that name a letter's recipients, which a statement lacks, and those who get a copy."""
+
+    lines: Sequence[str]
+    cc: Sequence[str]
+
+
+def find_recipient_change(
+    session: Session, view: RoundView | Stage, member_id: str
+) -> tuple[Recipients, Recipients] | None:
+    """Return the recipients of the newest draft that the member was sent for others, and the current ones.
+
+    This reveals nothing about the member's answers. The caller must check access.
+    """
+    round_ = view if isinstance(view, RoundView) else view.round
+    for old in list_sent_addressees(session, view.letter_id, list_company_ids(session, member_id)):
+        new = round_.frame["addressee"] if round_ else load_campaign(session, view.campaign_id).addressee
+        if _is_readdressed(old, new):
+            return _describe_recipients(old), _describe_recipients(new)
+    return None
+
+
+def _is_readdressed(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
+    """Return False if a draft's address block was only completed, or the organization's name respelled."""
+    old_people, new_people = (
+        set(list_address_lines({key: each.get(key) for key in ("office", "person")})) for each in (old, new)
+    )
+    is_same = is_same_or_respelled(old, new) and old_people <= new_people
+    return not is_same or get_recipient_lists(old) != get_recipient_lists(new)
+
+
+def _describe_recipients(addressee: Mapping[str, Any]) -> Recipients:
+    return Recipients(list_address_lines(omit_addresses(addressee)), addressee.get("cc") or ())
 
 
 def get_changes_since_last_round(

@@ -21,6 +21,7 @@ from portal.drafting.discussion.proposal_queries import count_open_by_passage
 from portal.drafting.service import load_letter
 from portal.signoffs.answers import participation
 from portal.signoffs.answers.participation import DraftPage
+from portal.signoffs.answers.unseen_changes import find_recipient_change
 from portal.signoffs.forms.answers import SignoffForm
 from portal.signoffs.forms.links import DraftForm, LinkTask, clean_passage_path
 from portal.signoffs.requests.case import get_case_stages
@@ -184,8 +185,10 @@ def _render(
     has_comments = (
         page.has_joined and page.is_open and act.may(Permission.comment_write) and not _is_for_works(act)
     )
+    member_id = page.request.member_id if page.request else act.member_id or ""
     html = render_template(
         "signoffs/draft.html",
+        readdressed=db.fetch(find_recipient_change, page.stage, member_id),
         answer=SignoffForm().typed_answer,
         page=page,
         open_counts=db.read(count_open_by_passage, act, revision_id=page.revision.id) if has_comments else {},
