@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
+from itertools import product
 from pathlib import Path
 from typing import Any, Final
 
@@ -12,6 +14,8 @@ from portal.core.i18n.messages import LANGUAGES, msg
 from portal.lib.pdf.compression import is_same_document, iter_inflated_parts
 from portal.lib.pdf.interpreters import LEGACY, STANDARD, emulate
 from portal.lib.pdf.specimens import Specimens
+from portal.lib.pdf.text.font_fallback import find_unprintable_char
+from portal.lib.pdf.text.typesetter import Typesetter, use_typesetter
 from portal.signoffs.receipts import layout_v1
 from portal.signoffs.receipts.pdf import LAYOUTS, list_layout_numbers
 from portal.signoffs.receipts.verification import ReceiptCheck, ReceiptVerification, verify_proof_document
@@ -53,8 +57,12 @@ SPECIMENS: Final = Specimens(Path(__file__).with_name("specimens.json"), _render
 
 
 def _matches_any_rendering(data: bytes, document: Mapping[str, Any]) -> bool:
-    for interpreter in (STANDARD, *LEGACY.values()):
-        with emulate(interpreter):
+    typesetters = [Typesetter.V2]
+    with use_typesetter(Typesetter.V2_FEWER_SCRIPTS):
+        if find_unprintable_char(json.dumps(document, ensure_ascii=False)):
+            typesetters.append(Typesetter.V2_FEWER_SCRIPTS)
+    for interpreter, typesetter in product((STANDARD, *LEGACY.values()), typesetters):
+        with emulate(interpreter), use_typesetter(typesetter):
             if any(pdf and is_same_document(data, pdf) for pdf in _render_candidates(document)):
                 return True
     return False

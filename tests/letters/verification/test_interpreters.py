@@ -89,7 +89,7 @@ def test_unicode_properties_that_affect_pages_are_frozen():
         for char in map(chr, sorted(codes))
     ]
     marks = [code for code in range(0x20000) if get_category(chr(code))[0] == "M"]
-    assert hashlib.sha256(json.dumps([properties, marks]).encode()).hexdigest()[:16] == "5a831fcc69f8370a"
+    assert hashlib.sha256(json.dumps([properties, marks]).encode()).hexdigest()[:16] == "2368a23c0e4946eb"
 
 
 def add_to_pages(monkeypatch):

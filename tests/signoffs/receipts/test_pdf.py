@@ -12,6 +12,7 @@ from portal.audit import log
 from portal.audit.keys import load_or_make_signer
 from portal.core.actor import system_actor
 from portal.letters.verification.pdf_reader import SealedPdf
+from portal.lib.pdf.text.typesetter import Typesetter, use_typesetter
 from portal.signoffs import service
 from portal.signoffs.receipts.labels import describe_receipt_authority
 from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, render_receipt_pdf
@@ -20,7 +21,7 @@ from portal.signoffs.receipts.verification import verify_logged
 from tests.lib.pdf.poppler import check_with_qpdf, extract_pdf_pages, strip_whitespace
 from tests.support.tiers import SOAK
 
-RESERVED = {"section_id": "law", "text": "Softer, 「穏やかに」 please 𠮷😀𠀀."}
+RESERVED = {"section_id": "law", "text": "Softer, 「穏やかに」 please 𠮷😀𠀀 ሜጋ క్ష."}
 
 FOOTER_PATTERN = r"ReceiptPage\d+of\d+|回答控え\d+／\d+ページ"
 
@@ -72,7 +73,7 @@ def test_receipt_pdf_is_deterministic_and_prints_letter_consents_and_digests(pro
     names = [*receipt["act"]["member"]["names"].values(), receipt["act"]["evidence"]["person"]["name"]]
     plain = [item for item in text if "*" not in item and "[" not in item]
     assert len(plain) > 10
-    for item in (*consent_texts, *plain, *digests, *names, "穏やかに", "𠮷😀〓"):
+    for item in (*consent_texts, *plain, *digests, *names, "穏やかに", "𠮷😀〓ሜጋక్ష"):
         assert strip_whitespace(item) in printed, item
 
 
@@ -96,6 +97,14 @@ def test_receipt_pdf_reveals_nothing_about_other_companies(scenario, proof):
         )
         assert [canary for canary in canaries if canary in content] == []
     assert "Canary" not in content
+
+
+@pytest.mark.integration
+def test_receipt_printed_before_its_script_had_a_font_still_verifies(proof, key):
+    with use_typesetter(Typesetter.V2_FEWER_SCRIPTS):
+        pdf = render_receipt_pdf(proof, "en")
+    assert "😀〓〓〓〓〓." in strip_whitespace("".join(extract_pdf_pages(pdf, "-raw")))
+    assert verify_receipt_pdf(pdf, proof, key.vkey).is_valid
 
 
 @pytest.mark.integration

@@ -7,7 +7,7 @@ from portal.works.formats import spreadsheet
 
 
 @pytest.mark.parametrize(
-    ("title", "code"), [("Rocket 𠀀", "U+20000"), ("private\ue000use", "U+E000"), ("\u120d", "U+120D")]
+    ("title", "code"), [("Rocket 𠀀", "U+20000"), ("private\ue000use", "U+E000"), ("\u0f40", "U+0F40")]
 )
 def test_title_with_character_missing_from_fonts_is_rejected(title, code):
     result = spreadsheet.read_works_file(f"title,kind,year\n{title},tv,2001\n髙橋の森,tv,2002\n".encode())

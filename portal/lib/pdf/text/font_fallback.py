@@ -66,6 +66,14 @@ _SCRIPT_FACES = tuple(
     for script in ("Devanagari", "Bengali", "Tamil", "Khmer", "Georgian", "Armenian")
 )
 _EMOJI = "NotoEmoji-Regular"
+_APPENDED_FACES = tuple(
+    f"NotoSans{script}-Regular"
+    for script in (
+        *("CanadianAboriginal", "Ethiopic", "Telugu", "Malayalam"),
+        *("Gurmukhi", "Sinhala", "Myanmar", "Cherokee"),
+    )
+)
+"""Added in release 2.0. They must come last, so that they change no text that could already be printed."""
 _SIMPLIFIED_CHINESE: dict[FontStyle, str] = {
     "serif": "NotoSerifSC-Regular",
     "serif-bold": "NotoSerifSC-Bold",
@@ -310,6 +318,8 @@ class FontFamilyV2(FontFamily):
         super().__init__(style, language)
         japanese, simplified = _JAPANESE[style], _SIMPLIFIED_CHINESE[style]
         self._names = [_LATIN[style], japanese, *_FALLBACK_FACES, *_SCRIPT_FACES, _KOREAN, _CHINESE, _EMOJI]
+        if get_typesetter() is not Typesetter.V2_FEWER_SCRIPTS:
+            self._names += _APPENDED_FACES
         preferred = {"zh": [simplified], "ko": [_KOREAN]}.get(language, [])
         self._ideograph_names = list(dict.fromkeys([*preferred, japanese, simplified, _CHINESE, _KOREAN]))
         self._is_rare = CharacterCache(self._changes_face_of_name).__getitem__

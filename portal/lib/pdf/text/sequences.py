@@ -10,12 +10,16 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from portal.lib.pdf.text.typesetter import Typesetter, get_typesetter
+
 _PICTOGRAPHS: Final = "\u2190-\u2bff\U0001f000-\U0001faff"
 _SKIN_TONES: Final = "\U0001f3fb-\U0001f3ff"
 _FLAG_LETTERS: Final = "\U0001f1e6-\U0001f1ff"
 _TAGS: Final = "\U000e0061-\U000e007f"
 _INDIC: Final = "\u0900-\u09ff\u0b80-\u0bff\u1780-\u17ff\ua8e0-\ua8ff"
 """Devanagari, Bengali, Tamil and Khmer."""
+_APPENDED_INDIC: Final = "\u0a00-\u0a7f\u0c00-\u0c7f\u0d00-\u0dff\u1000-\u109f\ua9e0-\ua9ff\uaa60-\uaa7f"
+"""Gurmukhi, Telugu, Malayalam, Sinhala and Myanmar."""
 _ARABIC: Final = "\u0620-\u065f\u066e-\u06d5\u0750-\u077f"
 _VIRAMAS: Final = "\u094d\u09cd\u17d2"
 _REGION_TAGS: Final = "|".join(
@@ -24,7 +28,7 @@ _REGION_TAGS: Final = "|".join(
 
 _MEANINGFUL_JOINERS: Final = re.compile(
     f"(?<=[{_PICTOGRAPHS}\ufe0f])\u200d(?=[{_PICTOGRAPHS}])"
-    f"|(?<=[{_INDIC}{_ARABIC}])[\u200c\u200d]"
+    f"|(?<=[{_INDIC}{_APPENDED_INDIC}{_ARABIC}])[\u200c\u200d]"
     f"|(?<=\U0001f3f4)(?:{_REGION_TAGS})\U000e007f"
 )
 _CONTINUATION: Final = re.compile(
@@ -35,8 +39,9 @@ _CONTINUATION: Final = re.compile(
     "|[\u0e40-\u0e44][\u0e01-\u0e2e]"  # A Thai vowel that is written before its consonant,
     "|[\u0e01-\u0e4e][\u0e30\u0e32\u0e33\u0e45]"  # and one that is written after it.
 )
+_APPENDED_CONJUNCT: Final = re.compile(f"[\u0a4d\u0c4d\u0d4d\u0dca\u1039\u200d][{_APPENDED_INDIC}]")
 _FLAG_LETTER_RUN: Final = re.compile(f"[{_FLAG_LETTERS}]+$")
-_CONTEXTUAL: Final = re.compile(f"[{_INDIC}\u200c\u200d{_SKIN_TONES}{_FLAG_LETTERS}{_TAGS}]")
+_CONTEXTUAL: Final = re.compile(f"[{_INDIC}{_APPENDED_INDIC}\u200c\u200d{_SKIN_TONES}{_FLAG_LETTERS}{_TAGS}]")
 _EMOJI_SEQUENCE: Final = re.compile(
     f"[\ufe0f\u20e3{_SKIN_TONES}{_FLAG_LETTERS}{_TAGS}]|\u200d[{_PICTOGRAPHS}]"
 )
@@ -62,7 +67,10 @@ def continues_sequence(before: str, char: str) -> bool:
     if _FLAG_LETTER_RUN.match(char):
         letters = _FLAG_LETTER_RUN.search(before)
         return letters is not None and len(letters[0]) % 2 == 1
-    return _CONTINUATION.match(before[-1] + char) is not None
+    pair = before[-1] + char
+    if _APPENDED_CONJUNCT.match(pair):
+        return get_typesetter() is not Typesetter.V2_FEWER_SCRIPTS
+    return _CONTINUATION.match(pair) is not None
 
 
 def has_contextual_forms(text: str) -> bool:

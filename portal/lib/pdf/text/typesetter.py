@@ -20,6 +20,8 @@ class Typesetter(IntEnum):
     """Letter layouts 3 and 4, and receipt layout 1."""
     V2 = 2
     """Letter layout 5 and receipt layout 2."""
+    V2_FEWER_SCRIPTS = 3
+    """Version 2 without the fonts that release 2.0 appended. Earlier receipts have 〓 for those scripts."""
 
 
 _current = ContextVar("typesetter", default=Typesetter.V2)

@@ -97,7 +97,7 @@ def test_variation_selector_without_own_glyph_is_preserved():
 
 @pytest.mark.parametrize(
     ("text", "codes"),
-    [("名前𠀀", "U+20000"), ("辻\U000e01ef", "U+8FBB U+E01EF"), ("A\ufe0f", "U+0041 U+FE0F"), ("ꦲ", "U+A9B2"), ("ል", "U+120D")],
+    [("名前𠀀", "U+20000"), ("辻\U000e01ef", "U+8FBB U+E01EF"), ("A\ufe0f", "U+0041 U+FE0F"), ("ꦲ", "U+A9B2"), ("ཀ", "U+0F40")],
 )  # fmt: skip
 @pytest.mark.parametrize("style", ["serif", "sans"])
 def test_missing_glyph_error_names_text_and_code_points(style, text, codes):

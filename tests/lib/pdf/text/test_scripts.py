@@ -8,7 +8,13 @@ import pytest
 from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.metadata import PdfMetadata
 from portal.lib.pdf.text.characters import split_clusters
-from portal.lib.pdf.text.font_fallback import are_chars_printable, describe_unprintable_char, get_font_family
+from portal.lib.pdf.text.font_fallback import (
+    _APPENDED_FACES,
+    are_chars_printable,
+    describe_unprintable_char,
+    get_font_family,
+)
+from portal.lib.pdf.text.font_files import load_face
 from portal.lib.pdf.text.font_subsets import DocumentFonts
 from portal.lib.pdf.text.line_breaks import break_lines
 from portal.lib.pdf.text.typesetter import Typesetter, get_typesetter, use_typesetter
@@ -30,6 +36,10 @@ EMOJI = (
 )
 VARIANTS = ("邉\U000e0104", "邊\U000e0103", "葛\U000e0101")
 NEW_SCRIPTS = ("बारिश की क्षति", "ভোরের আলো", "கோடை மழை", "ព្រះខែ", "ზღვის ქარი", "Լուսնի երգը")
+APPENDED_SCRIPTS = (
+    "ᐊᑕᓈᕐᔪᐊᑦ", "ልዩ ፊልም", "శ్రీ లక్ష్మి", "ഗ്രന്ഥശാല", "ਪ੍ਰਕਾਸ਼ਨ", "ශ්\u200dරී ලංකා", "မြန်မာ ကမ္ဘာ", "ᏣᎳᎩ",
+)  # fmt: skip
+NEW_SCRIPTS += APPENDED_SCRIPTS
 
 
 def get_glyphs(text, style="sans"):
@@ -133,7 +143,7 @@ def test_complex_scripts_and_emoji_are_extracted_from_pdf_unchanged():
     lines = ["เมื่อคืนน้ำขึ้น", *NEW_SCRIPTS, *(f"山{text}の家" for text in (*VARIANTS, *EMOJI, "♥\ufe0e"))]
     canvas = PdfCanvas(PdfMetadata("Test", "Fictional", "en", datetime(2026, 11, 21, tzinfo=UTC)))
     for number, line in enumerate(lines):
-        canvas.draw_text(50, 800 - 30 * number, line, 12, style=get_font_family("serif", "ja"))
+        canvas.draw_text(50, 800 - 22 * number, line, 12, style=get_font_family("serif", "ja"))
     assert extract_pdf_text(canvas.finish(), "-raw").strip().splitlines() == lines
 
 
@@ -164,6 +174,22 @@ def test_bulk_printability_check_rejects_context_dependent_characters():
     assert not are_chars_printable("山𠀁", "sans")
     assert not are_chars_printable("山邉\U000e0104", "sans")  # The selector might follow 山 in a cell.
     assert not are_chars_printable("\U0001f3fb★", "sans")  # The skin tone might follow the star.
+
+
+@pytest.mark.parametrize("conjunct", ["క్ష", "ന്ഥ", "ਪ੍ਰ", "ප්\u200dර", "မ္ဘ"])
+def test_conjunct_in_an_appended_script_is_shaped_and_never_split(conjunct):
+    assert split_clusters(conjunct) == [conjunct]
+    (run,) = get_font_family("sans", "ja").runs(conjunct)
+    assert run.face.gids[ord(conjunct[1])] not in [glyph.gid for glyph in run.glyphs]  # The virama.
+
+
+def test_appended_fonts_change_no_character_that_was_printable():
+    codes = {code for name in _APPENDED_FACES for code in load_face(name).gids}
+    with use_typesetter(Typesetter.V2_FEWER_SCRIPTS):
+        assert all(map(describe_unprintable_char, APPENDED_SCRIPTS))
+        before = {char: get_glyphs(char) for char in map(chr, codes) if not describe_unprintable_char(char)}
+    assert "◌" in before
+    assert {char: get_glyphs(char) for char in before} == before
 
 
 @pytest.mark.parametrize("text", [*EMOJI, *VARIANTS, *NEW_SCRIPTS])
