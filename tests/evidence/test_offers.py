@@ -385,11 +385,11 @@ def test_company_offers_through_its_link_and_staff_accept(case):
     assert "Evidence from a member" in staff.get(f"/rounds/{case.scenario.round.id}").text
     review = f"/exhibit-offers/{read(case, offers.list_offers, case.staff)[0].id}"
     assert review in staff.get(path.removesuffix("/offer")).text
-    assert all(text in staff.get(review).text for text in (PROMPT, "select “Edit letter”"))
+    assert all(text in staff.get(review).text for text in (PROMPT, "from Status"))
     assert staff.get(f"{review}/file").data == b"clip"
     assert submit(staff, review).status_code == 422
     assert submit(staff, review, title_en="Clip", prompt="a pilot […]").status_code == 303
-    assert "select “Edit letter”" in staff.get(path.removesuffix("/offer")).text
+    assert "from Status" in staff.get(path.removesuffix("/offer")).text
     assert submit(staff, f"{review}/decline", on=review).location == review
     assert "Accepted as exhibit 5" in signer.get(path).text
     assert read(case, service.list_exhibits, case.staff)[-1].prompt == "a pilot […]"

@@ -16,6 +16,7 @@ from portal.evidence import service as evidence
 from portal.letters.issuance import approval
 from portal.letters.pdf.approval import ApprovalDetails
 from portal.letters.pdf.letter import render_text_pdf
+from portal.signoffs.answers import exhibits
 from tests.application.small_app import client_of, submit
 from tests.letters.pdf.form_records import RECORD
 from tests.lib.pdf.poppler import extract_pdf_pages, extract_pdf_text, strip_whitespace
@@ -96,7 +97,7 @@ def test_own_works_and_confidential_exhibits_need_the_code(app, case, stage):
     assert "Paper Moon" not in download(other.start_session())[0]
 
 
-@pytest.mark.parametrize("module", [evidence, approval], ids=["current", "frozen"])
+@pytest.mark.parametrize("module", [evidence, exhibits], ids=["current", "frozen"])
 def test_exhibit_with_a_withheld_description_has_only_its_number(app, case, monkeypatch, module):
     case.send()
     monkeypatch.setattr(module, "is_withheld", lambda *args: "teal" in str(args[-1]))

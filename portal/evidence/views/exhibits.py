@@ -132,7 +132,8 @@ def remove(exhibit_id: str) -> ResponseReturnValue:
     """Remove an exhibit."""
     exhibit = db.run(service.remove_exhibit, current_actor(), exhibit_id=exhibit_id)
     message = msg(
-        "Exhibit %(n)s removed. Letters already sent for signature still include the exhibit.",
+        "Exhibit %(n)s removed. Members can no longer open its file, but letters already sent for signature "
+        "still list it.",
         n=exhibit.number,
     )
     return flash_and_redirect(message, "evidence.index", campaign_id=exhibit.campaign_id)

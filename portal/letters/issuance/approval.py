@@ -10,24 +10,19 @@ from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
-from portal.campaigns import service as campaigns
-from portal.campaigns.sharing import is_withheld
 from portal.core.actor import Actor, system_actor
-from portal.core.assurance import Assurance
 from portal.core.errors import NotFound
 from portal.core.i18n.dates import DateStyle, format_instant
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
-from portal.core.permissions import Permission
 from portal.core.statements import is_statement
 from portal.drafting import service as drafting
-from portal.evidence import service as evidence
 from portal.letters.pdf.approval import ApprovalDetails
 from portal.letters.record.redaction import select_exhibits
+from portal.signoffs.answers.exhibits import has_confirmed_identity, list_letter_exhibits
 from portal.signoffs.answers.featured import find_featured_sentence
 from portal.signoffs.consents import fit_consents
 from portal.signoffs.dto import RoundView
 from portal.signoffs.receipts.labels import CONSENT_LABELS
-from portal.signoffs.requests.scope import is_in_scope
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.rounds import frame as frames
 from portal.signoffs.rounds.roll import build_roll_lines
@@ -82,17 +77,12 @@ def build_approval_details(
     session: Session, act: Actor, view: RoundView | DraftTerms, style: DateStyle
 ) -> ApprovalDetails:
     """Return the terms, exhibits and works that the actor may see. For a link, the actor has no role."""
-    is_identified = act.may(Permission.works_read) and (
-        act.grant is None or is_in_scope(session, act.grant, "works.show", {"campaign_id": view.campaign_id})
-    )
-    member_id = act.member_id if is_identified else None
+    member_id = act.member_id if has_confirmed_identity(session, act, view.campaign_id) else None
     terms = list(_list_terms(session, view, style))
     if featured := _describe_featuring(session, view, member_id, style.language):
         terms.append((msg("What the letter says about your company"), featured))
     note, rows = _list_works(session, view, member_id, style.language)
-    if act.member_id and campaigns.get_participant(session, view.campaign_id, act.member_id).state == "left":
-        is_identified = False  # The Exhibits page is closed to it.
-    exhibits = list(_list_exhibits(session, act, view, is_identified=is_identified))
+    exhibits = list(_list_exhibits(session, act, view))
     return ApprovalDetails(style.language, terms, exhibits, note, rows)
 
 
@@ -145,24 +135,11 @@ def _describe_featuring(
     return "\n".join([*sentence.texts.values(), *(note.render(language) for note in sentence.conditions)])
 
 
-def _list_exhibits(
-    session: Session, act: Actor, view: RoundView | DraftTerms, *, is_identified: bool
-) -> Iterator[Mapping[str, Any]]:
-    """Yield the exhibits, with only the number of any that the Exhibits page would not show now.
-
-    A link can be forwarded, so it gets none that is for the recipient only, and none at Strict assurance.
-    """
-    is_standard = campaigns.get_campaign_assurance(session, view.campaign_id) is Assurance.standard
-    shared = {
-        exhibit.number
-        for exhibit in evidence.load_exhibits(session, view.campaign_id)
-        if (is_identified or (is_standard and not exhibit.addressee_only))
-        and evidence.is_shared(session, act, exhibit)
-    }
-    is_public = not is_identified or is_statement(view.frame["addressee"])
-    for exhibit in select_exhibits(view.frame["exhibits"], is_public):
-        is_hidden = exhibit["number"] not in shared or is_withheld(session, act, view.campaign_id, exhibit)
-        yield {"number": exhibit["number"]} if is_hidden else exhibit
+def _list_exhibits(session: Session, act: Actor, view: RoundView | DraftTerms) -> Iterator[Mapping[str, Any]]:
+    """Yield the exhibits, with only the number of any that the Exhibits page would not show now."""
+    for listed in list_letter_exhibits(session, act, view.campaign_id, view.frame):
+        (exhibit,) = select_exhibits([listed.printed], is_statement(view.frame["addressee"]))
+        yield exhibit if listed.is_described and not listed.is_removed else {"number": exhibit["number"]}
 
 
 def _list_works(

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import replace
 
 from flask import request
 from flask.typing import ResponseReturnValue
@@ -29,6 +28,7 @@ from portal.letters.signer_summary import (
 from portal.letters.views.base import bp, send_download
 from portal.members import service as members
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.exhibits import as_link_reader, get_exhibit_file
 from portal.signoffs.answers.participation import get_own_stage
 from portal.signoffs.answers.signing_page import SigningPage
 from portal.signoffs.dto import RoundView
@@ -91,13 +91,22 @@ def link_preview(opened: LinkView, _token: str) -> ResponseReturnValue:
     """Download the same PDF with a personal link. It has no company's data, whoever is signed in."""
     if opened.for_supporter:
         raise NotFound
-    act = replace(current_actor(), member_id=None, roles=frozenset(), grant=None)
+    act = as_link_reader(current_actor())
     stage = db.fetch(get_stage, opened.letter_id, opened.member_id)
     return _send_preview(act, opened.round or db.read(build_draft_terms, act, stage, opened.comments_due))
 
 
 def _send_preview(act: Actor, view: RoundView | DraftTerms) -> ResponseReturnValue:
-    """Send the PDF or, with ``?as=docx``, the text, sender and recipient as a Word file."""
+    """Send the PDF or, with ``?as=docx``, the text, sender and recipient as a Word file.
+
+    With ``?exhibit=NUMBER``, send that exhibit's file, always as an attachment because it is untrusted.
+    """
+    if "exhibit" in request.args:
+        number = request.args.get("exhibit", type=int)
+        exhibit = db.read(get_exhibit_file, act, view.campaign_id, view.frame, number)
+        mimetype = "application/pdf" if exhibit.is_enclosure else "application/octet-stream"
+        data = current_installation().files.get(exhibit.sha256)
+        return send_download(data, exhibit.file_name or "exhibit", mimetype)
     revision = db.fetch(drafting.load_revision, view.revision_id)
     if request.args.get("as") == "docx":
         return send_word_file(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 import sqlalchemy as sa
@@ -10,7 +10,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.actor import Actor, require_permission
+from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Permission, Role
@@ -19,8 +19,10 @@ from portal.drafting.discussion import comments
 from portal.drafting.sent_drafts import map_last_drafts
 from portal.drafting.text.alignment import PassageLocation
 from portal.drafting.visibility import Audience
+from portal.evidence.service import load_exhibits
 from portal.members import service as members
 from portal.signoffs import emails, tally
+from portal.signoffs.answers.exhibits import ListedExhibit, as_link_reader, list_letter_exhibits
 from portal.signoffs.answers.history import find_last_approved_revision
 from portal.signoffs.answers.unseen_changes import (
     UnseenChanges,
@@ -34,6 +36,7 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.case import get_case_stages
 from portal.signoffs.requests.service import LinkView, SignatureRequestView
 from portal.signoffs.requests.stage import Stage, build_round_stage, get_stage
+from portal.signoffs.rounds.frame import build_frame
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
 from portal.signoffs.schedule import confirmation
 from portal.signoffs.schedule.listing_limits import find_reuse_limit
@@ -235,13 +238,14 @@ class DraftPage:
     has_related: bool = False
     is_dropped: bool = False
     since: UnseenChanges | None = None
+    exhibits: Sequence[ListedExhibit] = ()
 
 
 def get_link_page(session: Session, act: Actor, *, link: LinkView) -> DraftPage:
     """Return the page for a link without a code, which is the same whatever the company has done."""
     stage = get_stage(session, link.letter_id, link.member_id)
     since = get_changes_since_last_round(session, stage, link.member_id)
-    return replace(_build_draft_page(session, act, stage, link), since=since)
+    return replace(_build_draft_page(session, as_link_reader(act), stage, link), since=since)
 
 
 def get_own_page(session: Session, act: Actor, *, letter_id: str) -> DraftPage:
@@ -279,9 +283,20 @@ def _build_draft_page(
         ),
         is_numbered=campaign.letter_options.numbered,
         is_open=stage.is_open(act.at),
+        exhibits=_list_stage_exhibits(session, act, stage),
         has_related=request is not None
         and len(get_case_stages(session, stage.campaign_id, request.member_id)) > 1,
     )
+
+
+def _list_stage_exhibits(session: Session, act: Actor, stage: Stage) -> list[ListedExhibit]:
+    """Return the exhibits of a round or, for a draft, those that a round would freeze now."""
+    if stage.round:
+        return list_letter_exhibits(session, act, stage.campaign_id, stage.round.frame)
+    if not (stage.takes_comments and load_exhibits(session, stage.campaign_id)):
+        return []
+    frame = build_frame(session, system_actor(act.at), drafting.load_letter(session, stage.letter_id), ())
+    return list_letter_exhibits(session, act, stage.campaign_id, frame)
 
 
 def comment_on_letter(

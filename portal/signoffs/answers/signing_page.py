@@ -22,6 +22,7 @@ from portal.signoffs import service
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
 from portal.signoffs.answers.company_names import digest_name, find_name_to_confirm, format_name
 from portal.signoffs.answers.entry import PrintedEntry, build_entry, build_own_entry, wants_latin_name
+from portal.signoffs.answers.exhibits import ListedExhibit, as_link_reader, list_letter_exhibits
 from portal.signoffs.answers.featured import FeaturedSentence, find_featured_sentence
 from portal.signoffs.answers.history import (
     get_earlier_consents,
@@ -140,6 +141,7 @@ class SigningPage:
     changed_parts: Sequence[str] = ()
     """What has changed besides the text since the company was first asked: see `list_changed_parts`."""
     exhibit_changes: Sequence[LazyMessage] = ()
+    exhibits: Sequence[ListedExhibit] = ()
     readdressed: tuple[Recipients, Recipients] | None = None
     """See `find_recipient_change`."""
 
@@ -241,6 +243,7 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
         changed_parts=list_parts_changed_earlier(session, view, line.member_id),
         readdressed=find_recipient_change(session, view, line.member_id),
         exhibit_changes=describe_exhibit_changes(session, view, line.member_id),
+        exhibits=list_letter_exhibits(session, act, view.campaign_id, view.frame),
         entry=entry,
         mentions=get_mention_notice(
             session, view, line, own.submission.id if own.submission else None, with_offers=True
@@ -373,6 +376,7 @@ def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:
         changed_parts=list_parts_changed_earlier(session, view, link.member_id),
         readdressed=find_recipient_change(session, view, link.member_id),
         exhibit_changes=describe_exhibit_changes(session, view, link.member_id),
+        exhibits=list_letter_exhibits(session, as_link_reader(act), view.campaign_id, view.frame),
         entry=build_entry(session, view.frame, link.member_id, link.name, {}),
         mentions=get_mention_notice(session, view, line),
         digests=get_current_digests(view, None),

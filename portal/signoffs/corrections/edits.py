@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from difflib import SequenceMatcher
 from itertools import chain
@@ -26,7 +26,7 @@ from portal.signoffs.corrections import service as corrections
 from portal.signoffs.corrections.classifier import ChangeCategory, FlaggedChange
 from portal.signoffs.corrections.pending import find_pending_correction
 from portal.signoffs.dto import RoundView
-from portal.signoffs.rounds.frame import has_changed_addressee
+from portal.signoffs.rounds.frame import has_changed_addressee, list_changed_exhibits
 from portal.signoffs.rounds.queries import list_letter_rounds
 
 _MIN_TYPO_SIMILARITY: Final = 0.7
@@ -86,7 +86,7 @@ def _is_misspelling(before: str, after: str) -> bool:
 
 @dataclass(frozen=True)
 class UnappliedChanges:
-    """What staff have changed in a round's text or recipients without it reaching the signers.
+    """What staff have changed in a round's text, recipients or exhibits without it reaching the signers.
 
     ``correction_id`` is the unconfirmed correction. ``has_edits`` means that the working copy has other
     changes, which `discard_edit` can undo if there is an ``edit_digest``.
@@ -99,6 +99,8 @@ class UnappliedChanges:
     has_new_recipients: bool = False
     can_reopen: bool = False
     can_correct_recipients: bool = False
+    exhibits: Sequence[int] = ()
+    """The numbers of the exhibits that were added, edited or removed."""
 
 
 def find_open_round(session: Session, act: Actor, *, letter_id: str) -> RoundView | None:
@@ -147,6 +149,7 @@ def get_unapplied_changes(session: Session, act: Actor, *, view: RoundView) -> U
         has_new_recipients=is_readdressed and not (pending and pending.addressee == addressee),
         can_correct_recipients=addressee is not None,
         can_reopen=view.can_reopen,
+        exhibits=list_changed_exhibits(session, view.campaign_id, view.frame),
     )
 
 

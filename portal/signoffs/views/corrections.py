@@ -210,7 +210,7 @@ def _has_unsent_changes(act: Actor, view: service.RoundView) -> bool:
         changes.has_edits
         or changes.has_new_recipients
         or (changes.correction_id and not view.accepts_answers(act.at))
-        or db.fetch(frame.list_changed_exhibits, view.campaign_id, view.frame)
+        or changes.exhibits
     )
 
 
