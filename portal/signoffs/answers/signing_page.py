@@ -16,7 +16,7 @@ from portal.core.permissions import POLICY, Permission, Role
 from portal.drafting import service as drafting
 from portal.drafting.text.document import Document
 from portal.members import service as members
-from portal.members.names import describe_list_position, is_sortable
+from portal.members.names import OrderRule, describe_list_position, is_sortable
 from portal.members.registry.membership import is_former_member
 from portal.signoffs import service
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
@@ -292,6 +292,8 @@ def _load_company_data(
     counts = works.count_works_by_consent(session, submission.id) if submission else {}
     listed = count_listed_works(counts, {}, view.frame["addressee"])
     order = view.frame["order"]
+    if view.frame.get("layout", 0) >= 15 and "ja" not in document.languages:
+        order = OrderRule.alphabetical  # Only Japanese text is in kana order.
     job_title, english_title = _suggest_titles(session, act, view, line.member_id, request)
     needs_name = bool(act.grant and act.grant.needs_name)
     given_name = (
