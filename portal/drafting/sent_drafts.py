@@ -11,6 +11,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns.service import load_campaign
 from portal.drafting.models import Letter, Revision, SentDraft
+from portal.members.member_merge import select_merges
 
 
 def record_sent_drafts(session: Session, sent: Iterable[tuple[str, str]]) -> None:
@@ -36,13 +37,18 @@ def omit_addresses(addressee: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def list_sent_addressees(
-    session: Session, letter_id: str, member_ids: Collection[str]
-) -> list[dict[str, Any]]:
-    """Return the recipients of each of the letter's drafts that the members were sent, newest first."""
+def list_sent_addressees(session: Session, letter_id: str, member_id: str) -> list[dict[str, Any]]:
+    """Return the recipients of each draft sent to the member, or to an entry merged into it, newest first."""
+    return [row.addressee for row in _query_addressees(session, letter_id, member_id) if row.addressee]
+
+
+@db.prepared_query
+def _query_addressees(letter_id: str, member_id: str) -> sa.Executable:
+    merges = select_merges()
+    merged_ids = sa.select(merges.c.member_id).where(merges.c.into_id == member_id)
     query = sa.select(SentDraft.addressee).join_from(SentDraft, Revision).order_by(Revision.number.desc())
-    query = query.where(Revision.letter_id == letter_id, SentDraft.member_id.in_(member_ids))
-    return list(filter(None, session.scalars(query)))
+    is_own = (SentDraft.member_id == member_id) | SentDraft.member_id.in_(merged_ids)
+    return query.where(Revision.letter_id == letter_id, is_own)
 
 
 def select_sent_drafts(revision_ids: Collection[str], member_ids: Collection[str]) -> sa.Select[str]:

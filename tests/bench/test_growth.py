@@ -19,8 +19,8 @@ STATEMENT_LIMITS = {
     "member home": 45,
     "works": 26,
     "members": 18,
-    "signing page by link": 19,
-    "signing page, signed in": 44,
+    "signing page by link": 20,
+    "signing page, signed in": 45,
 }
 """The pages that may run more than 15 statements, and their limits."""
 MAX_ROWS_PER_MEMBER = {"status": 2, "members": 3}

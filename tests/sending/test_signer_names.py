@@ -10,6 +10,7 @@ from portal.members import service as members
 from portal.signoffs.schedule.entries import list_entries, require_entries_seen
 from tests.sending.link_visitor import JANE, Visitor, read_mail, revise
 from tests.support.scenarios.signer_names import ANSWER, SignerNames
+from tests.support.sessions import client_for
 
 NEW = "Jane Smyth"
 
@@ -84,6 +85,16 @@ def test_name_that_staff_correct_applies_once_the_signer_confirms_it(app, case):
         NEW,
     )
     assert (case.list_receipts(), case.list_warnings()) == (receipts, [])
+
+
+def test_name_is_corrected_from_the_row_on_status_and_staff_learn_what_follows(app, office, case):
+    staff, status = case.sign(), f"/rounds/{case.round.id}"
+    staff.client = client_for(app, office.staff.person_id)
+    staff.open(status).follow("Correct details (Acme, Inc.)").press("Save")
+    assert "asked to confirm" not in staff.text
+    staff.follow("Correct details (Acme, Inc.)").press("Save", name=NEW)
+    assert staff.path == status
+    assert "The signer is asked to confirm the name" in staff.text
 
 
 @pytest.mark.variation

@@ -32,6 +32,7 @@ from portal.members.people.colleagues import CompanyPerson, get_person_entry_id
 from portal.members.people.replacement import find_signer_seat
 from portal.members.people.service import add_colleague
 from portal.members.people.signers import find_company_signer
+from portal.signoffs.answers.signer_names import find_signer_to_confirm
 from portal.signoffs.requests.holders import list_asked_stages, list_companies_of, list_unissued_signatures
 from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.requests.stage import Stage, build_round_stage
@@ -167,7 +168,7 @@ def correct_person(member_id: str) -> ResponseReturnValue:
                 passing=form.get_passing(others.get(form.successor.data)),
             )
             if address_key(form.person.email.strip()) == entry.key:
-                return _return_to_company(msg("Details saved."), member_id)
+                return _return_to_company(db.fetch(_describe_correction, member_id), member_id)
             return _report_ending(entry, member_id)
     return _render(
         "correct",
@@ -273,6 +274,14 @@ def _list_choices(people: dict[str, CompanyPerson]) -> list[tuple[str, str]]:
         (entry_id, " · ".join(filter(None, (person.name, person.email))))
         for entry_id, person in people.items()
     ]
+
+
+def _describe_correction(session: Session, member_id: str) -> LazyMessage:
+    """Report saved details, and that a corrected name applies to a signature only once it is confirmed."""
+    for signature in list_unissued_signatures(session, member_id):
+        if (view := signature.stage.round) and find_signer_to_confirm(session, view, member_id):
+            return msg("Details saved. The signer is asked to confirm the name, and need not sign again.")
+    return msg("Details saved.")
 
 
 def _report_ending(entry: PersonEntry, member_id: str) -> ResponseReturnValue:

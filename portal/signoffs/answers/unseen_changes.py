@@ -59,7 +59,7 @@ def find_recipient_change(
     This reveals nothing about the member's answers. The caller must check access.
     """
     round_ = view if isinstance(view, RoundView) else view.round
-    for old in list_sent_addressees(session, view.letter_id, list_company_ids(session, member_id)):
+    for old in list_sent_addressees(session, view.letter_id, member_id):
         new = round_.frame["addressee"] if round_ else load_campaign(session, view.campaign_id).addressee
         if _is_readdressed(old, new):
             return _describe_recipients(old), _describe_recipients(new)
