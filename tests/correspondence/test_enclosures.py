@@ -66,7 +66,7 @@ def issue_with_exhibits(scenario, installation):
                 scenario.staff,
                 title={"en": title},
                 addressee_only=title == "Figures",
-                enclosure=EnclosedPdf(data) if title == "Survey" else None,
+                enclosure=EnclosedPdf(data) if title != "Catalogue" else None,
                 **details,
             )
     return IssuedLetterFixture(scenario, installation)
@@ -151,7 +151,7 @@ def test_each_reader_gets_exactly_the_files_of_its_edition(office, monkeypatch, 
         page = office.open(f"/send?edition={edition}")
         (form,) = page.xpath("//main//form")
         ticked = [int(value) for name, value in form.form_values() if name == "exhibits"]
-        assert ticked == [office.exhibits["Survey"].number]
+        assert ticked == [office.exhibits[title].number for title in titles]
         assert f"Exhibit {office.exhibits['Catalogue'].number} is too large" in page.text_content()
         ticks = form.xpath(".//input[@name='exhibits']/@value")
         data = {**dict(form.form_values()), "to": TO, "cc": CC, "exhibits": ticks}
@@ -200,7 +200,20 @@ def test_enclosure_is_attached_by_default_and_never_left_out_silently(office, mo
             send()
     assert error.value.problems[0].where == "exhibits"
     digests = [[file.digest for file in delivery.exhibit_files] for delivery in send()]
-    assert digests == [[office.exhibits["Survey"].sha256]] * 2
+    survey, figures = (office.exhibits[title].sha256 for title in ("Survey", "Figures"))
+    assert digests == [[survey, figures], [survey]]
+
+
+@pytest.mark.variation
+def test_recipient_only_enclosure_is_ticked_after_a_change_of_edition(office):
+    def list_ticks(edition, drawn_for):
+        (form,) = office.open(f"/send?edition={drawn_for}").xpath("//main//form")
+        data = {name: value.replace("\n", "\r\n") for name, value in form.form_values() if name != "exhibits"}
+        office.client.post(f"{office.path}/send?keep=1&edition={drawn_for}", data=data)
+        return office.open(f"/send?edition={edition}").xpath("//input[@name='exhibits'][@checked]/@value")
+
+    assert list_ticks("addressee", drawn_for="public") == [str(office.exhibits["Figures"].number)]
+    assert list_ticks("addressee", drawn_for="addressee") == []
 
 
 def test_exhibit_that_the_edition_cannot_enclose_is_rejected(office, monkeypatch):

@@ -139,7 +139,15 @@ def _restore_email(key: str, draft: letter_email.EmailDraft) -> dict[str, Any]:
     typed = entries.get("note", "")
     note = carry_note_edits(typed, entries.get("default_note", ""), draft.main.note)
     notes = {"note": draft.main.note, "earlier_note": typed} if note is None else {"note": note}
-    return {**entries.to_dict(), **notes, "exhibits": entries.getlist("exhibits", int)}
+    ticked = entries.getlist("exhibits", int)
+    if entries.get("default_note", "").split() != draft.main.note.split():
+        # The entries are for the other edition, whose page did not offer these.
+        ticked += [
+            number
+            for number, file in draft.main.attachable.items()
+            if file.exhibit.is_enclosure and number not in draft.copy.attachable
+        ]
+    return {**entries.to_dict(), **notes, "exhibits": ticked}
 
 
 def _parse_edition(name: str) -> EditionKind:
