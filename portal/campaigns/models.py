@@ -79,6 +79,12 @@ class Campaign(Base):
     letter_options: Mapped[Any] = mapped_column(
         Json, nullable=True, comment="contact, numbering and signatory style; null: the defaults"
     )
+    exhibits_first: Mapped[bool] = mapped_column(
+        server_default=sa.false(), comment="whether the annex of exhibits precedes the schedule of works"
+    )
+    annex_changes: Mapped[Any] = mapped_column(
+        Json, nullable=True, comment="kinds of annex added or removed since a letter was last sent, in order"
+    )
 
 
 class Participation(Base):

@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns.annex_changes import record_annex_change
 from portal.campaigns.letter_options import (
     LetterOptions,
     SignatoryStyle,
@@ -55,6 +56,7 @@ from portal.campaigns.signing_rounds import has_live_round
 from portal.campaigns.works_setting import NO_WORKS_MESSAGE, check_setting_can_change, require_collects_works
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission, system_actor
+from portal.core.annexes import AnnexKind, AnnexLetters, assign_annex_letters
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError, NotFound, ValidationError
@@ -139,6 +141,26 @@ class CampaignView:
     letter_options: LetterOptions = field(default_factory=LetterOptions)
     issuers: tuple[str, ...] = ()
     """The companies marked as joint issuers: member ids, or the keys of signers that are not members yet."""
+    exhibits_first: bool = False
+    """True for a case that had an exhibit before the works became Annex A (`portal.core.annexes`)."""
+    annex_changes: tuple[AnnexKind, ...] = ()
+    """See `portal.campaigns.annex_changes`."""
+
+    def assign_annexes(self, has_exhibits: bool, toggled: Sequence[AnnexKind] = ()) -> AnnexLetters:
+        """Return the lettering of the case's next letter, or as it was before the *toggled* changes."""
+        attached: dict[AnnexKind, bool] = {
+            "exhibits": has_exhibits,
+            "schedule": self.collects_works,
+            "published_list": self.letter_options.cites_list,
+        }
+        for kind in toggled:
+            attached[kind] = not attached[kind]
+        return assign_annex_letters(
+            attached["exhibits"],
+            attached["schedule"],
+            attached["schedule"] and attached["published_list"],
+            exhibits_first=self.exhibits_first,
+        )
 
     @property
     def is_statement(self) -> bool:
@@ -235,8 +257,9 @@ def update_campaign(
     if collects_works is not None and collects_works != row.collects_works:
         check_setting_can_change(session, campaign_id)
         row.collects_works = collects_works
+        record_annex_change(session, row.id, "schedule")
     if letter_options is not None:
-        row.letter_options = _to_stored_options(letter_options, _get_issuers(row))
+        _store_options(session, row, _to_stored_options(letter_options, _get_issuers(row)))
     row.strict = row.strict if strict is None else strict
     for language, text in sorted(summary.items() - row.summary.items()):
         require_shareable(session, campaign_id, f"summary_{language}", text, act=act)
@@ -283,7 +306,8 @@ def set_letter_options(
     if order_rule not in set(OrderRule):
         raise ValidationError([_ORDER_RULE_ERROR])
     if (stored, order_rule) != (row.letter_options or {}, row.order_rule):
-        row.letter_options, row.order_rule = stored, order_rule
+        _store_options(session, row, stored)
+        row.order_rule = order_rule
         log.append(session, act, "campaigns:campaign:edited", row.id, {"content": _digest_content(row)})
     return _to_campaign_view(row)
 
@@ -449,6 +473,12 @@ def _digest_content(row: Campaign) -> str:
     return digest_of(content if row.collects_works else {**content, "collects_works": False})
 
 
+def _store_options(session: Session, row: Campaign, stored: Mapping[str, Any]) -> None:
+    if load_letter_options(stored).cites_list != load_letter_options(row.letter_options).cites_list:
+        record_annex_change(session, row.id, "published_list")
+    row.letter_options = stored
+
+
 def _to_campaign_view(row: Campaign) -> CampaignView:
     return CampaignView(
         row.id,
@@ -462,4 +492,6 @@ def _to_campaign_view(row: Campaign) -> CampaignView:
         row.strict,
         load_letter_options(row.letter_options),
         _get_issuers(row),
+        row.exhibits_first,
+        tuple(row.annex_changes or ()),
     )

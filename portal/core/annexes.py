@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from string import ascii_uppercase
 from typing import Literal
@@ -35,13 +36,32 @@ class AnnexLetters:
             return f"別紙{letter}（{ANNEX_NAMES[kind]['ja']}）"
         return f"Annex {letter} ({ANNEX_NAMES[kind]['en']})"
 
+    def update_citations(self, text: str) -> str:
+        """Give each citation that `cite` wrote in *text* its annex's letter, if that annex is attached."""
+        for kind, names in ANNEX_NAMES.items():
+            if letter := getattr(self, kind):
+                text = re.sub(rf"[A-Z](?= \({names['en']}\)|（{names['ja']}）)", letter, text)
+        return text
 
-def assign_annex_letters(has_exhibits: bool, has_schedule: bool, cites_list: bool = False) -> AnnexLetters:
-    """Assign letters in the order of printing: exhibits, schedule of works, published list, translations."""
+    def find_kind(self, letter: str) -> AnnexKind | None:
+        """Return the kind of the annex that has or is next to get this *letter*."""
+        return next((kind for kind in ANNEX_NAMES if getattr(self, kind) == letter), None)
+
+
+def assign_annex_letters(
+    has_exhibits: bool, has_schedule: bool, cites_list: bool = False, *, exhibits_first: bool = False
+) -> AnnexLetters:
+    """Assign letters in the order of printing: schedule of works, exhibits, published list, translations.
+
+    The works are Annex A, so adding an exhibit does not move them. Before layout 15, and in the cases that
+    had an exhibit by then, the order is *exhibits_first*.
+    """
     letters = iter(ascii_uppercase)
+    attached = [("schedule", has_schedule), ("exhibits", has_exhibits)]
+    if exhibits_first:
+        attached.reverse()
     return AnnexLetters(
-        exhibits=next(letters) if has_exhibits else None,
-        schedule=next(letters) if has_schedule else None,
+        **{kind: next(letters) if is_attached else None for kind, is_attached in attached},
         published_list=next(letters) if cites_list else None,
         translations=next(letters),
     )

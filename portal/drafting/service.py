@@ -16,7 +16,6 @@ from portal.campaigns import service as campaigns
 from portal.campaigns.declines import list_excluded_members
 from portal.campaigns.signing_rounds import ROUNDS
 from portal.core.actor import Actor, require_permission
-from portal.core.annexes import assign_annex_letters
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
@@ -141,10 +140,8 @@ def create_letter(
 
 def compose_for_campaign(session: Session, act: Actor, campaign_id: str, brief: briefs.Brief) -> Composition:
     """Compose a draft from the current library, citing the annexes that the campaign's letter will have."""
-    annexes = assign_annex_letters(
-        has_exhibits=bool(brief.exhibits or evidence.load_exhibits(session, campaign_id)),
-        has_schedule=campaigns.get_campaign(session, act, campaign_id).collects_works,
-    )
+    has_exhibits = bool(brief.exhibits or evidence.load_exhibits(session, campaign_id))
+    annexes = campaigns.get_campaign(session, act, campaign_id).assign_annexes(has_exhibits)
     names = members.get_association(session).names
     if get_paper(session) == "letter":
         brief = replace(brief, paper=briefs.PaperSize.letter)

@@ -13,6 +13,7 @@ from sqlalchemy.orm import Session
 
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.annex_changes import record_annex_change
 from portal.campaigns.declines import is_hidden_from
 from portal.campaigns.secrets import find_secrets
 from portal.campaigns.sharing import (
@@ -159,6 +160,8 @@ def add_exhibit(
             if addressee_only:
                 return edit_exhibit(session, act, exhibit_id=exhibit.id, addressee_only=True)
             return _to_view(exhibit)
+    if all(exhibit.removed_at for exhibit in existing):
+        record_annex_change(session, campaign_id, "exhibits")
     row = Exhibit(
         id=new_id(),
         campaign_id=campaign_id,
@@ -378,6 +381,8 @@ def remove_exhibit(session: Session, act: Actor, *, exhibit_id: str) -> ExhibitV
     if row.removed_at is None:
         row.removed_at = act.at
         session.flush()
+        if not load_exhibits(session, row.campaign_id):
+            record_annex_change(session, row.campaign_id, "exhibits")
         _log_file_event(session, act, "evidence:exhibit:removed", row)
     return _to_view(row)
 

@@ -131,6 +131,7 @@ def _build_letter(example: ExampleLetter, approved: int, day: date, signed_at: s
         **build_option_keys(example.options, brief),
         "paper": brief.get("paper") or example.paper,
         "layout": records.LAYOUT,
+        "works_first": True,
     }
     mandate = get_consent_texts()["texts"]["mandate"]
     reference = f"{association['code']}-{day.year}-0001"

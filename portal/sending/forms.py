@@ -134,6 +134,7 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, ReplacementForm):
     order_rule = SelectField(
         _l("Order of signatories"), choices=list(ORDER_LABELS.items()), validate_choice=False
     )
+    accept_moved_annexes = BooleanField(_l("Keep these references to annexes"))
     copy_colleagues = BooleanField(_l("Copy companies’ colleagues"), default=True)
     appoint = SelectMultipleField(validate_choice=False)
     issuers = SelectMultipleField(

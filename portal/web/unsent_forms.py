@@ -22,7 +22,7 @@ from portal.web.installation import current_temp_files
 
 _SESSION_KEY: Final = "review_entries"
 _MAX_FORMS: Final = 8
-_NOT_KEPT: Final = frozenset({"seen", "do", "accept_typed_signatories"})
+_NOT_KEPT: Final = frozenset({"seen", "do", "accept_typed_signatories", "accept_moved_annexes"})
 
 
 def write_entries(entries: Any, *, max_bytes: int | None = None) -> str | None:

@@ -8,6 +8,7 @@ import zipfile
 from datetime import date, timedelta
 
 import pytest
+import sqlalchemy as sa
 from lxml import etree
 
 from portal import db
@@ -224,13 +225,28 @@ def test_ministry_letter_starts_with_its_request_and_quotes_no_law(issued):
 def test_follow_up_cites_the_exhibits_while_the_case_has_any(issued):
     def count_citations():
         text = render(follow_up(issued, LATE))
-        return [text.count("Annex A (Exhibits) sets out"), text.count("別紙A（証拠一覧）のとおり")]
+        return [text.count("Annex B (Exhibits) sets out"), text.count("別紙B（証拠一覧）のとおり")]
 
     assert count_citations() == [1, 1]
     staff = issued.scenario.staff
     for exhibit in db.read(evidence.list_exhibits, staff, campaign_id=issued.scenario.campaign_id):
         db.run(evidence.remove_exhibit, staff, exhibit_id=exhibit.id)
     assert count_citations() == [0, 0]
+
+
+@pytest.mark.variation
+def test_follow_up_cites_annexes_in_the_order_of_its_case(issued):
+    db.run(
+        lambda session, _act: session.execute(sa.text("UPDATE campaign SET exhibits_first = true")),
+        issued.scenario.staff,
+    )
+    text = render(follow_up(issued, LATE))
+    assert set(re.findall(r"Annex \w \([^)]+\)|別紙\w（[^）]+）", text)) == {
+        "Annex A (Exhibits)",
+        "Annex B (Schedule of Works)",
+        "別紙A（証拠一覧）",
+        "別紙B（作品目録）",
+    }
 
 
 def test_name_removed_from_another_letter_is_counted_but_not_listed(issued):

@@ -105,7 +105,7 @@ def test_exhibit_with_a_withheld_description_has_only_its_number(app, case, monk
     assert ("teal" in text, "maroon" in text, images) == (False, True, 1)
     assert "Exhibit 1 is not reproduced." in text
     assert text.count("Captured") == 1
-    assert "Annex A: Exhibits" in download(Visitor(app))[0]
+    assert "Annex B: Exhibits" in download(Visitor(app))[0]
 
 
 def test_link_shows_no_exhibit_at_strict_assurance(app, case):

@@ -17,6 +17,7 @@ from flask import Flask
 from portal import db
 from portal.app import create_app
 from portal.config import from_environment
+from portal.core.ids import new_id
 from tests.support.db_snapshots import restore_snapshot, save_snapshot
 from tests.upgrade.client import CODE_PATTERN, ApiClient, Browser, find_in_outbox
 
@@ -133,3 +134,16 @@ def read_email(upgraded_app, tmp_path):
         return find_in_outbox(tmp_path / "data" / "outbox", recipient, pattern)
 
     return read
+
+
+@pytest.fixture(params=["sqlite", pytest.param("postgres", marks=pytest.mark.postgres)])
+def upgraded_database(request, open_app, baseline):
+    """Return a database into which the baseline's backup has been restored, and so upgraded."""
+    environment = {}
+    if request.param == "postgres":
+        name = f"upgrade_{new_id()}"
+        request.getfixturevalue("postgres_admin").exec_driver_sql(f"CREATE DATABASE {name}")
+        environment["DATABASE_URL"] = request.getfixturevalue("postgres_cluster") % name
+    backup, passphrase = baseline.folder / "backup.rensho", baseline.folder / "passphrase.txt"
+    run_command(open_app(**environment), "restore", backup, "--no-recover", "--keys", passphrase)
+    return db.get_database()

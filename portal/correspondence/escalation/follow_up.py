@@ -7,7 +7,7 @@ from dataclasses import replace
 from datetime import date
 from itertools import dropwhile, takewhile
 
-from portal.core.annexes import assign_annex_letters
+from portal.core.annexes import AnnexLetters, assign_annex_letters
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.correspondence.demand_status import Assessment, DemandStatus
 from portal.correspondence.escalation.documents import EscalationCase, build_paragraphs, join_sentences
@@ -22,13 +22,16 @@ from portal.drafting.text.inline import escape_inline, to_plain_text
 from portal.drafting.text.numbering import JAPANESE_FORMULAS
 
 
-def build_follow_up_letter(case: EscalationCase, deadline: date, *, has_exhibits: bool = False) -> Document:
+def build_follow_up_letter(
+    case: EscalationCase, deadline: date, *, annexes: AnnexLetters | None = None
+) -> Document:
     """Build a follow-up that acknowledges the last response and repeats the unmet demands, if any.
 
     A demand is due on *deadline*, unless it already has a later one. Its exact wording and the earlier
-    letter's reference identify it (`portal.correspondence.case_demands`). If the case still
-    *has_exhibits*, their annex is cited as in the first letter.
+    letter's reference identify it (`portal.correspondence.case_demands`). The template's
+    citations of annexes take their letters from *annexes*, which defaults to a schedule of works.
     """
+    annexes = annexes or assign_annex_letters(has_exhibits=False, has_schedule=True)
     original = document_from_json(case.letter)
     unmet = [status for status in case.demands if status.assessment is not Assessment.met]
 
@@ -36,9 +39,10 @@ def build_follow_up_letter(case: EscalationCase, deadline: date, *, has_exhibits
         sections = original.sections[language]
         yield from _iter_reused_opening(case, original, language)
         yield from build_paragraphs(_iter_introduction(case, deadline), language)
-        if has_exhibits:
-            yield from _find_annex_citation(case, language)
-        yield from list_entries(section for section in sections if section.id == "standing")
+        if annexes.exhibits:
+            yield from _find_annex_citation(case, annexes, language)
+        for entry in list_entries(section for section in sections if section.id == "standing"):
+            yield _update_citations(entry, annexes) if isinstance(entry, Block) else entry
         if case.demands:
             yield Heading(msg("Status of our earlier requests").render(language), id="earlier")
             for status in case.demands:
@@ -90,11 +94,20 @@ def _iter_reused_opening(case: EscalationCase, original: Document, language: str
             return
 
 
-def _find_annex_citation(case: EscalationCase, language: str) -> list[Block]:
+def _update_citations(block: Block, annexes: AnnexLetters) -> Block:
+    return replace(block, text=annexes.update_citations(block.text))
+
+
+def _find_annex_citation(case: EscalationCase, annexes: AnnexLetters, language: str) -> list[Block]:
     """Return the paragraph that ends a template letter's facts by citing the exhibits, if there is one."""
     sections = document_from_json((case.letters or [case])[0].letter).sections.get(language, ())
-    citation = assign_annex_letters(has_exhibits=True, has_schedule=False).cite("exhibits", language)
-    facts = (block for section in sections if section.id == "facts" for block in section.blocks)
+    citation = annexes.cite("exhibits", language)
+    facts = (
+        _update_citations(block, annexes)
+        for section in sections
+        if section.id == "facts"
+        for block in section.blocks
+    )
     return [replace(block, id="") for block in facts if citation in to_plain_text(block.text)][-1:]
 
 

@@ -92,9 +92,9 @@ def start_follow_up_letter(
         raise Conflict(msg("All demands have been met."))
     if deadline <= today:
         raise ValidationError([FieldError("deadline", msg("Enter a date in the future."))])
-    text = build_follow_up_letter(
-        case, deadline, has_exhibits=bool(load_exhibits(session, issue.campaign_id))
-    )
+    has_exhibits = bool(load_exhibits(session, issue.campaign_id))
+    annexes = campaigns.load_campaign(session, issue.campaign_id).assign_annexes(has_exhibits)
+    text = build_follow_up_letter(case, deadline, annexes=annexes)
     restore_recipient(session, act, issue.letter_id, case.letter["addressee"])
     return follow_ups.create_follow_up_letter(session, act, letter_id=issue.letter_id, text=text)
 

@@ -13,13 +13,14 @@ from typing import Final
 import holidays
 from holidays.registry import COUNTRIES
 
-from portal.core.annexes import ANNEX_NAMES, AnnexKind, assign_annex_letters
+from portal.core.annexes import ANNEX_NAMES, AnnexKind
 from portal.core.i18n.dates import get_babel_locale, lazy_date
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.antitrust.screening import CONCERN_LABELS, screen_text
 from portal.drafting.composition.clauses import check_clause_usable
 from portal.drafting.readiness.context import (
     CheckContext,
+    CheckedPassage,
     CheckResult,
     ReadinessInput,
     Severity,
@@ -352,16 +353,40 @@ _FOREIGN_AFTER: Final = re.compile(r" (?:of|to) (?:(?:the|your|its|their|that)\b
 
 def check_annex_references(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that each annex of this letter that the text cites is attached under that letter."""
-    enclosed_letters = _list_enclosed_annexes(reading)
-    for passage in reading.passages:
+    for passage, match in _iter_annex_references(reading):
+        if _cites_own_annex(match, reading.given) and (problem := _find_annex_problem(match, reading.given)):
+            yield passage.item("annexes", Severity.mind, *problem)
+
+
+def find_moved_annexes(context: CheckContext) -> Iterator[LazyMessage]:
+    """Describe each citation of an annex that no longer has that letter.
+
+    A citation without the annex's name means the first annex that had its letter.
+    """
+    given = context.given
+    for _passage, match in _iter_annex_references(context):
+        if not _cites_own_annex(match, given, trusts_bare=True):
+            continue
+        earlier = (letters.find_kind(match["letter"]) for letters in given.earlier_annexes)
+        meant = (kind for kind in earlier if kind != "translations" or given.annexed_translations)
+        kind = _ANNEX_KINDS.get((match["name"] or "").lower()) or next(filter(None, meant), None)
+        if kind is None or (letter := getattr(given.annexes, kind)) == match["letter"]:
+            continue
+        if letter:
+            now = given.annexes.cite(kind, "ja" if match[0].startswith("別紙") else "en")
+            yield msg("The text cites “%(cited)s”, but that annex is now “%(now)s”.", cited=match[0], now=now)
+        elif not match["name"]:  # Otherwise `check_annex_references` says what is missing.
+            yield msg("The text cites “%(cited)s”, but that annex has been removed.", cited=match[0])
+
+
+def _iter_annex_references(context: CheckContext) -> Iterator[tuple[CheckedPassage, re.Match[str]]]:
+    """Yield the references, except those to an annex that the text supplies itself."""
+    enclosed_letters = _list_enclosed_annexes(context)
+    for passage in context.passages:
         text = unicodedata.normalize("NFKC", to_plain_text(passage.block.text, notes=True))
         for match in _ANNEX_REFERENCE.finditer(text):
-            if not match["name"] and match["letter"] in enclosed_letters:
-                continue
-            if _cites_own_annex(match, reading.given) and (
-                problem := _find_annex_problem(match, reading.given)
-            ):
-                yield passage.item("annexes", Severity.mind, *problem)
+            if match["name"] or match["letter"] not in enclosed_letters:
+                yield passage, match
 
 
 def _list_enclosed_annexes(context: CheckContext) -> set[str]:
@@ -376,19 +401,20 @@ def _list_enclosed_annexes(context: CheckContext) -> set[str]:
     }
 
 
-def _cites_own_annex(match: re.Match[str], inputs: ReadinessInput) -> bool:
+def _cites_own_annex(match: re.Match[str], inputs: ReadinessInput, *, trusts_bare: bool = False) -> bool:
     """Return False for another document's annex. Outside the template, a bare "Annex B" may be one."""
     before, after = match.string[: match.start()], match.string[match.end() :]
     if _OWN_BEFORE.search(before) or _OWN_AFTER.match(after):
         return True
     if match["name"]:
         return not re.search(r"(?i)\byour $|貴社.{0,12}の$", before) and not after.startswith(" of your ")
-    return inputs.brief is not None and not _FOREIGN_BEFORE.search(before) and not _FOREIGN_AFTER.match(after)
+    is_foreign = _FOREIGN_BEFORE.search(before) or _FOREIGN_AFTER.match(after)
+    return (trusts_bare or inputs.brief is not None) and not is_foreign
 
 
 def _find_annex_problem(match: re.Match[str], inputs: ReadinessInput) -> tuple[LazyMessage, str] | None:
     """Return the message and the place to fix it, or None if the reference is right."""
-    letters = assign_annex_letters(bool(inputs.exhibits), inputs.has_schedule, inputs.cites_list)
+    letters = inputs.annexes
     cited, kind = match[0], _ANNEX_KINDS.get((match["name"] or "").lower())
     if kind is None:
         first_unused = ord(letters.translations) + inputs.annexed_translations

@@ -15,6 +15,7 @@ from typing import Any, Final
 
 from rapidfuzz import fuzz
 
+from portal.core.annexes import AnnexLetters, assign_annex_letters
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.composition.brief import Brief
 from portal.drafting.composition.clauses import SLOT, Clause, ClausePurpose
@@ -78,6 +79,8 @@ class ReadinessInput:
     - ``cleared``, ``asked``, ``refused``: the texts that counsel has cleared, has yet to review, or has
       refused (with the reason).
     - ``has_schedule``, ``cites_list``, ``annexed_translations``: the annexes besides the exhibits.
+    - ``exhibits_first``: the case's order of annexes.
+    - ``earlier_annexes``: their letters before each change since a letter was last sent, oldest first.
     - ``has_recipient``: False for a statement.
     - ``address_lines``: the recipients' names and address, and the copies.
     """
@@ -99,6 +102,15 @@ class ReadinessInput:
     has_recipient: bool = True
     cites_list: bool = False
     address_lines: tuple[str, ...] = ()
+    exhibits_first: bool = False
+    earlier_annexes: tuple[AnnexLetters, ...] = ()
+
+    @property
+    def annexes(self) -> AnnexLetters:
+        """The letters that the annexes would have now."""
+        return assign_annex_letters(
+            bool(self.exhibits), self.has_schedule, self.cites_list, exhibits_first=self.exhibits_first
+        )
 
 
 @dataclass(frozen=True)

@@ -9,14 +9,16 @@ from sqlalchemy.orm import Session
 from portal.campaigns import service as campaigns
 from portal.campaigns.recipients import list_address_lines
 from portal.core.actor import Actor, require_permission
+from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission
 from portal.drafting import service, working_copy
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.library import load_current_clauses
+from portal.drafting.imports.conventions import ANNEX_WORD
 from portal.drafting.readiness import checks
-from portal.drafting.readiness.consistency_checks import detect_country
-from portal.drafting.readiness.context import CheckResult, ReadinessInput
+from portal.drafting.readiness.consistency_checks import detect_country, find_moved_annexes
+from portal.drafting.readiness.context import CheckContext, CheckResult, ReadinessInput
 from portal.drafting.service import LetterView
 from portal.drafting.text.document import Document
 from portal.evidence import service as evidence
@@ -33,32 +35,53 @@ def check_letter_readiness(
     """
     if letter.supplements:
         return ()
+    return checks.run_readiness_checks(_build_input(session, act, letter, document, due))
+
+
+def list_moved_annexes(
+    session: Session, act: Actor, *, letter: LetterView, document: Document
+) -> list[LazyMessage]:
+    """Describe each citation of an annex that no longer has that letter. The caller checks access."""
+    blocks = (block for language in document.languages for block in document.iter_blocks(language))
+    if letter.supplements or not any(ANNEX_WORD.search(block.text) for block in blocks):
+        return []
+    messages = find_moved_annexes(CheckContext(_build_input(session, act, letter, document)))
+    return list({str(message): message for message in messages}.values())
+
+
+def _build_input(
+    session: Session, act: Actor, letter: LetterView, document: Document, due: date | None = None
+) -> ReadinessInput:
     campaign = campaigns.get_campaign(session, act, letter.campaign_id)
     brief = briefs.brief_from_json(letter.brief) if letter.from_template else None
     is_follow_up = not letter.origins  # It has its letter's brief, but was not composed from the clauses.
     by_text = holds.load_holds_by_text(session, holds.LETTER_KIND, letter.id)
-    return checks.run_readiness_checks(
-        ReadinessInput(
-            document=document,
-            brief=None if is_follow_up else brief,
-            association=members.get_association(session).names,
-            origins=letter.origins,
-            clauses={clause.id: clause for clause in load_current_clauses(session)},
-            exhibits=frozenset(exhibit.number for exhibit in evidence.load_exhibits(session, campaign.id)),
-            country=detect_country(
-                campaign.addressee.get("address") or (brief.addressee.address if brief else {})
-            ),
-            today=act.at.date(),
-            due=due,
-            cleared=frozenset(text for text, hold in by_text.items() if hold.is_clear),
-            asked=frozenset(text for text, hold in by_text.items() if hold.decision is None),
-            refused={text: hold.reason or "" for text, hold in by_text.items() if hold.decision == "refused"},
-            has_schedule=campaign.collects_works,
-            cites_list=campaign.collects_works and campaign.letter_options.cites_list,
-            annexed_translations=len(document.languages) - 1 if letter.brief.get("translation") else 0,
-            has_recipient=not campaign.is_statement,
-            address_lines=(*list_address_lines(campaign.addressee), *(campaign.addressee.get("cc") or ())),
-        )
+    exhibits = frozenset(exhibit.number for exhibit in evidence.load_exhibits(session, campaign.id))
+    changes = campaign.annex_changes
+    return ReadinessInput(
+        document=document,
+        brief=None if is_follow_up else brief,
+        association=members.get_association(session).names,
+        origins=letter.origins,
+        clauses={clause.id: clause for clause in load_current_clauses(session)},
+        exhibits=exhibits,
+        country=detect_country(
+            campaign.addressee.get("address") or (brief.addressee.address if brief else {})
+        ),
+        today=act.at.date(),
+        due=due,
+        cleared=frozenset(text for text, hold in by_text.items() if hold.is_clear),
+        asked=frozenset(text for text, hold in by_text.items() if hold.decision is None),
+        refused={text: hold.reason or "" for text, hold in by_text.items() if hold.decision == "refused"},
+        has_schedule=campaign.collects_works,
+        cites_list=campaign.collects_works and campaign.letter_options.cites_list,
+        annexed_translations=len(document.languages) - 1 if letter.brief.get("translation") else 0,
+        has_recipient=not campaign.is_statement,
+        address_lines=(*list_address_lines(campaign.addressee), *(campaign.addressee.get("cc") or ())),
+        exhibits_first=campaign.exhibits_first,
+        earlier_annexes=tuple(
+            campaign.assign_annexes(bool(exhibits), changes[n:]) for n in range(len(changes))
+        ),
     )
 
 

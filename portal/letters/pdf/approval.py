@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import chain
 from typing import Any
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.text.redline_pdf import replace_missing_glyphs
 from portal.letters.pdf.page_template import WIDTH, LayoutContext, build_heading, build_paragraph
-from portal.letters.pdf.v5.annex_headings import build_annex_heading
+from portal.letters.pdf.v5.annex_headings import build_annex_heading, has_works_first
 from portal.letters.pdf.v5.assembly import layout_texts
 from portal.letters.pdf.v5.exhibits import layout_exhibits
 from portal.letters.pdf.v5.schedule import layout_list_annex
@@ -45,11 +46,16 @@ def layout_approval_sheet(details: ApprovalDetails) -> Iterator[FlowBlock]:
 
 def layout_approval(letter: LayoutContext, details: ApprovalDetails) -> Iterator[FlowBlock | PageBreak]:
     """Yield the letter, first in the reader's language, and its annexes with only the reader's works."""
+    letter = replace(letter, is_for_approval=True)
+    yield from layout_texts(letter, first=details.language)
+    works, exhibits = _layout_own_works(letter, details), layout_exhibits(letter, ())
+    yield from chain(works, exhibits) if has_works_first(letter) else chain(exhibits, works)
+    yield from layout_list_annex(letter, ())
+
+
+def _layout_own_works(letter: LayoutContext, details: ApprovalDetails) -> Iterator[FlowBlock | PageBreak]:
     language = details.language
     clean = partial(_make_printable, language=language)
-    letter = replace(letter, is_for_approval=True)
-    yield from layout_texts(letter, first=language)
-    yield from layout_exhibits(letter, ())
     if letter.has_schedule:
         yield PageBreak()
         yield build_annex_heading(letter, "schedule")
@@ -63,7 +69,6 @@ def layout_approval(letter: LayoutContext, details: ApprovalDetails) -> Iterator
                 get_serif_family(language), get_serif_family(language, bold=True), size=9, leading=13
             ),
         )
-    yield from layout_list_annex(letter, ())
 
 
 def _make_printable(text: LazyMessage | str, language: str) -> str:

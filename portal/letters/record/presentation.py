@@ -16,9 +16,10 @@ def describe_presentation(frame: Mapping[str, Any], time_zone: str) -> dict[str,
     cited_list = {key: value for key, value in frame.get("published_list", {}).items() if key != "check"}
     spelling = "us" if frame.get("paper") == "letter" else "uk"
     defaults = {"numbered": False, "signatories": "names", "spelling": spelling}
+    order = {"works_first": True} if frame.get("works_first") else {}
     return {
         "layout": frame.get("layout", layouts.UNRECORDED),
-        "presentation": {**defaults, **frame.get("presentation", {})},
+        "presentation": {**defaults, **frame.get("presentation", {}), **order},
         "time_zone": time_zone,
         **({"contact": dict(frame["contact"])} if "contact" in frame else {}),
         **({"published_list": cited_list} if cited_list else {}),

@@ -24,6 +24,7 @@ from portal.drafting import working_copy
 from portal.drafting.discussion.comments import count_awaiting_staff
 from portal.drafting.docx.inside_address import format_inside_address
 from portal.drafting.imports.service import list_import_notices, list_remaining_doubts
+from portal.drafting.readiness.service import list_moved_annexes
 from portal.drafting.text.redline import compare_languages
 from portal.drafting.tracked_requests import NumberedRequest, list_requests
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
@@ -322,11 +323,18 @@ def _changes_accounts(form: ReviewForm, letter_review: service.Review) -> bool:
     return any(one.usual_seat and one.match.key in (form.appoint.data or ()) for one in typed)
 
 
+def _list_moved(act: Actor, letter_review: service.Review) -> list[LazyMessage]:
+    return db.read(list_moved_annexes, act, letter=letter_review.letter, document=letter_review.document)
+
+
 def _submit(
     act: Actor, form: ReviewForm, letter_review: service.Review, rule: dict[str, Any]
 ) -> ResponseReturnValue:
     if not letter_review.lines and not form.sign_on.data:
         raise ValidationError([FieldError("", msg("Add at least one signer."))])
+    if "send" in request.form and not form.accept_moved_annexes.data and _list_moved(act, letter_review):
+        message = msg("Edit the letter to correct these references, or confirm that they are right.")
+        raise ValidationError([FieldError("accept_moved_annexes", message)])
     shown_digest = form.seen.data or ""
     form.bind_to("send letter", shown_digest)
     arguments: dict[str, Any] = {
@@ -459,6 +467,7 @@ def _describe_letter(act: Actor, letter_review: service.Review) -> dict[str, Any
         and compare_languages(db.fetch(drafting.load_revision, latest.id).document, letter_review.document),
         "open_comments": letter_review.letter.latest
         and db.fetch(count_awaiting_staff, letter_review.letter.id),
+        "moved_annexes": _list_moved(act, letter_review),
         "annex_gaps": db.fetch(list_annex_gaps, letter_review),
         "edit": db.read(find_edit, act, letter_id=letter_review.letter.id)
         if letter_review.open_round

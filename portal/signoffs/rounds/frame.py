@@ -12,6 +12,7 @@ A frame is JSON, with texts keyed by language:
 - ``addressee``: names, office, person and address lines, and any further ``recipients`` and ``cc``.
   ``recipient_lines`` is present only if a further recipient has several lines.
 - ``schedule``: False if the campaign collects no works lists, otherwise absent (see `has_schedule`).
+- ``works_first``: True if the schedule is Annex A whatever else is attached, otherwise absent.
 - ``assurance``: ``standard``, or absent at Strict (see `get_assurance`).
 - ``delivery`` (empty unless the letter comes from the template).
 - ``presentation`` (``numbered``, ``signatories``, ``locations``, ``spelling``, ``recipient_language``) and
@@ -143,6 +144,7 @@ def build_frame(
         "addressee": _describe_addressee(campaign.addressee, letter.brief),
         "delivery": dict(letter.brief.get("delivery") or {}),
         **({} if campaign.collects_works else {"schedule": False}),
+        **({"works_first": True} if campaign.collects_works and not campaign.exhibits_first else {}),
         **({"paper": "letter"} if get_paper(session) == "letter" else {}),
         **{key: letter.brief[key] for key in ("paper", "translation") if letter.brief.get(key)},
         **build_option_keys(options, letter.brief),
@@ -385,7 +387,7 @@ def restrict_to_supporter(view: RoundView) -> RoundView:
 
     Which exhibits the public edition shows is not known until the letter is issued. Idempotent.
     """
-    hidden = {"coalition", "published_list", "exhibit_salt"}
+    hidden = {"coalition", "published_list", "exhibit_salt", "works_first"}
     frame = {key: value for key, value in view.frame.items() if key not in hidden}
     frame |= {"exhibits": [], "schedule": False}
     return replace(view, frame=frame, frame_digest=digest_frame(frame), visibility=Visibility.nothing)

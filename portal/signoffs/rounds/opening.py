@@ -15,6 +15,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.annex_changes import clear_annex_changes
 from portal.core.actor import Actor, require_permission
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
@@ -118,6 +119,8 @@ def open_round(
     row = _insert_round(
         session, act, letter, lines=lines, rule=parsed_rule, letter_frame=letter_frame, terms=terms
     )
+    if not letter.supplements:
+        clear_annex_changes(session, letter.campaign_id)
     if pause_at_deadline and not letter.supplements:
         row.decision_days = _DECISION_DAYS
     return _record_opening(session, act, row, [line.member_id for line in lines], notify=notify)

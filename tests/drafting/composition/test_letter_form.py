@@ -74,7 +74,7 @@ def test_the_summary_names_only_demands_that_are_made(clause_ids, english, japan
 @pytest.mark.parametrize(
     ("has_exhibits", "has_schedule", "cited"),
     [
-        (True, True, {"Annex A (Exhibits)", "Annex B (Schedule of Works)"}),
+        (True, True, {"Annex A (Schedule of Works)", "Annex B (Exhibits)"}),
         (True, False, {"Annex A (Exhibits)"}),
         (False, True, {"Annex A (Schedule of Works)"}),
         (False, False, set()),

@@ -4,7 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from portal.drafting.readiness.consistency_checks import check_annex_references
+from portal.core.annexes import assign_annex_letters
+from portal.drafting.readiness.consistency_checks import check_annex_references, find_moved_annexes
 from portal.drafting.readiness.context import CheckContext
 from portal.drafting.text.document import Block, BlockKind, Section
 from tests.drafting.readiness.test_checks import GOOD
@@ -12,17 +13,21 @@ from tests.drafting.readiness.test_checks import GOOD
 OWN = {"brief": None, "exhibits": frozenset(), "has_schedule": False}
 
 
-def check(text, **changes):
+def build_context(text, **changes):
     section = replace(GOOD.document.sections["en"][0], blocks=(Block("p", BlockKind.paragraph, text, None),))
     document = replace(GOOD.document, sections={"en": (section,), "ja": ()})
-    context = CheckContext(replace(GOOD, document=document, **changes))
-    return [str(result.sentence) for result in check_annex_references(context)]
+    return CheckContext(replace(GOOD, document=document, **changes))
+
+
+def check(text, **changes):
+    return [str(result.sentence) for result in check_annex_references(build_context(text, **changes))]
 
 
 @pytest.mark.parametrize(
     ("text", "changes", "expected"),
     [
-        ("See Annex A (Schedule of Works).", {}, "Change it to “Annex B (Schedule of Works)”"),
+        ("See Annex B (Schedule of Works).", {}, "Change it to “Annex A (Schedule of Works)”"),
+        ("See Annex A (Schedule of Works).", {"exhibits_first": True}, "Change it to “Annex B (Schedule"),
         ("別紙Ｂ（作品目録）のとおりです。", {"exhibits": frozenset()}, "別紙A（作品目録）"),
         ("別紙A「証拠一覧」のとおりです。", OWN, "no exhibits"),
         (
@@ -43,8 +48,8 @@ def test_wrong_annex_reference_is_reported(text, changes, expected):
 @pytest.mark.parametrize(
     ("text", "changes"),
     [
-        ("See Annex A (Exhibits), Annex B (Schedule of Works) and Annex B.", {}),
-        ("別紙A（証拠一覧）及び別紙B（作品目録）のとおりです。", {}),
+        ("See Annex B (Exhibits), Annex A (Schedule of Works) and Annex B.", {}),
+        ("別紙B（証拠一覧）及び別紙A（作品目録）のとおりです。", {}),
         ("Annex C is a translation.", {"annexed_translations": 1}),
         ("Annex III lists high-risk systems; see Annex I and Annex XI.", OWN),
         ("The countries in Annex B disagree.", OWN),
@@ -70,3 +75,23 @@ def test_annex_that_follows_the_signature_may_be_cited(after):
     document = replace(GOOD.document, sections={"en": (body, after), "ja": ()})
     (result,) = check_annex_references(CheckContext(replace(GOOD, document=document, **OWN)))
     assert "“Annex B”" in str(result.sentence)
+
+
+@pytest.mark.parametrize(
+    ("text", "changes", "expected"),
+    [
+        ("See Annex A.", {}, "is now “Annex B (Exhibits)”"),
+        ("別紙Ａのとおりです。", {}, "is now “別紙B（証拠一覧）”"),
+        ("See Annex A.", {"exhibits": frozenset()}, "has been removed"),
+        ("See Annex A (Exhibits).", {"earlier_annexes": ()}, "is now “Annex B (Exhibits)”"),
+        ("See Annex B.", {"annexed_translations": 1}, "is now “Annex C (Translations)”"),
+        ("See Annex B.", {}, None),
+        ("See Annex A (Schedule of Works).", {}, None),
+        ("See Annex A to the Regulation.", {}, None),
+        ("See Annex A.", {"has_schedule": False}, None),
+    ],
+)
+def test_citation_is_followed_when_its_annex_moves(text, changes, expected):
+    earlier = (assign_annex_letters(has_exhibits=True, has_schedule=False),)
+    context = build_context(text, **{"brief": None, "earlier_annexes": earlier, **changes})
+    assert [expected in str(message) for message in find_moved_annexes(context)] == [True] * bool(expected)

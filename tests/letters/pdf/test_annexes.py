@@ -6,6 +6,7 @@ import pytest
 
 from portal.core.annexes import assign_annex_letters
 from portal.letters.pdf.page_template import LayoutContext
+from portal.letters.pdf.v5.assembly import layout_letter
 from portal.letters.pdf.v5.exhibits import layout_exhibits
 from portal.letters.pdf.v5.schedule import layout_schedule
 from portal.letters.record import editions, schema
@@ -41,18 +42,34 @@ def lay_out(part, full, **changes):
 
 
 def test_annex_lettering_skips_annexes_that_are_not_attached():
-    assert assign_annex_letters(True, True).cite("schedule", "ja") == "別紙B（作品目録）"
+    assert assign_annex_letters(True, True).cite("exhibits", "ja") == "別紙B（証拠一覧）"
+    assert assign_annex_letters(True, True, exhibits_first=True).cite("schedule", "ja") == "別紙B（作品目録）"
     assert assign_annex_letters(False, True).cite("schedule", "en") == "Annex A (Schedule of Works)"
     assert assign_annex_letters(False, False).translations == "A"
     with pytest.raises(ValueError, match="no annex"):
         assign_annex_letters(False, True).cite("exhibits", "en")
 
 
+@pytest.mark.parametrize(
+    ("layout", "works_first", "expected"),
+    [
+        (15, True, ["Annex A: Schedule of Works", "Annex B: Exhibits"]),
+        (15, False, ["Annex A: Exhibits", "Annex B: Schedule of Works"]),
+        (14, True, ["Annex A: Exhibits", "Annex B: Schedule of Works"]),
+    ],
+)
+def test_record_decides_the_order_of_annexes_from_layout_15(layout, works_first, expected):
+    blocks = lay_out(layout_letter, build_record(), layout=layout, presentation={"works_first": works_first})
+    texts = [block.text for block in blocks if isinstance(block, TextBlock)]
+    assert [text for text in texts if text.startswith("Annex ")] == expected
+    assert any("is a separate file" in text for text in texts) is (layout >= 15)
+
+
 def test_exhibit_shows_how_it_was_obtained():
     record = build_record(prompt="a cloud", product_version="Reel 2", work="Cloud Story")
     blocks = [
         block
-        for block in lay_out(layout_exhibits, record, time_zone="Asia/Tokyo")
+        for block in lay_out(layout_exhibits, record, utc_offsets={"2026-10-01T20:04:05Z": 9 * 3600})
         if isinstance(block, TextBlock)
     ]
     assert blocks[0].text == "Annex A: Exhibits"

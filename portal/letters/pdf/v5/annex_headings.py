@@ -23,9 +23,17 @@ def has_exhibits_annex(letter: LayoutContext) -> bool:
     return bool(exhibits and _CITATION.search(json.dumps(letter.record["sections"], ensure_ascii=False)))
 
 
+def has_works_first(letter: LayoutContext) -> bool:
+    """Return True if the schedule precedes the exhibits. From layout 15, the record decides."""
+    return letter.layout >= 15 and bool(letter.record.get("presentation", {}).get("works_first"))
+
+
 def get_annex_letters(letter: LayoutContext) -> AnnexLetters:
     return assign_annex_letters(
-        has_exhibits_annex(letter), letter.has_schedule, "published_list" in letter.record
+        has_exhibits_annex(letter),
+        letter.has_schedule,
+        "published_list" in letter.record,
+        exhibits_first=not has_works_first(letter),
     )
 
 

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import chain
 
 from portal.letters.pdf.page_template import LayoutContext
+from portal.letters.pdf.v5.annex_headings import has_works_first
 from portal.letters.pdf.v5.body import layout_signed_text, layout_translations
 from portal.letters.pdf.v5.exhibits import layout_exhibits
 from portal.letters.pdf.v5.pages import mark_language
@@ -22,8 +24,8 @@ def layout_letter(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterat
         letter.languages[:1] if letter.annexes_translations else letter.languages,
         has_line=letter.layout >= 9,
     )
-    yield from layout_exhibits(letter, works)
-    yield from layout_schedule(letter, works)
+    schedule, exhibits = layout_schedule(letter, works), layout_exhibits(letter, works)
+    yield from chain(schedule, exhibits) if has_works_first(letter) else chain(exhibits, schedule)
     yield from layout_list_annex(letter, works)
     yield from layout_translations(letter)
     if letter.layout < 9:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
 from typing import Any, Final
 
 from portal.letters.pdf.labels import multilingual_label
@@ -14,10 +15,16 @@ from portal.letters.pdf.page_template import (
     build_small_text,
 )
 from portal.letters.pdf.v3.annexes import build_exhibit_image
-from portal.letters.pdf.v5.annex_headings import build_annex_heading, get_annex_letters, has_exhibits_annex
+from portal.letters.pdf.v5.annex_headings import (
+    build_annex_heading,
+    get_annex_letters,
+    has_exhibits_annex,
+    has_works_first,
+)
 from portal.letters.pdf.v5.conventions import format_date, to_local_time
 from portal.letters.record.schedule import ScheduleRow
 from portal.lib.pdf.canvas import get_sans_family
+from portal.lib.pdf.page_balance import OptionalPageBreak
 from portal.lib.pdf.pagination import FlowBlock, PageBreak, TextBlock
 
 _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
@@ -33,6 +40,10 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
     "not_public": {
         "en": "This exhibit is omitted from the public edition.",
         "ja": "本証拠は、公開版には掲載していません。",
+    },
+    "separate": {
+        "en": "This exhibit is a separate file, and is not printed here.",
+        "ja": "本証拠は別ファイルのため、ここには掲載していません。",
     },
     "work": {"en": "Work concerned", "ja": "対象作品"},
     "product_version": {"en": "Product version", "ja": "バージョン"},
@@ -56,7 +67,7 @@ def layout_exhibits(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
     exhibits: Sequence[Mapping[str, Any]] = letter.record.get("exhibits") or ()
     if not has_exhibits_annex(letter):
         return
-    yield PageBreak()
+    yield OptionalPageBreak() if letter.has_schedule and has_works_first(letter) else PageBreak()
     yield build_annex_heading(letter, "exhibits")
     if any("sha256" in exhibit for exhibit in exhibits):
         for language in letter.label_languages:
@@ -95,10 +106,10 @@ def _layout_exhibit(
         yield build_exhibit_image(letter, exhibit, _IMAGE_BOX if letter.layout < 6 else _LARGE_IMAGE_BOX)
     for language, text in letter.list_translations(exhibit.get("note")):
         yield build_paragraph(text, language, size=9.5, after=1.0, keep=True)
-    for language in letter.label_languages if exhibit.get("addressee_only") else ():
-        yield build_small_text(
-            _LABELS["not_public"][language], language, size=_FONT_SIZE, after=1.0, keep=True
-        )
+    notices = ["separate"] if letter.layout >= 15 and not exhibit.get("picture") else []
+    notices += ["not_public"] if exhibit.get("addressee_only") else []
+    for key, language in product(notices, letter.label_languages):
+        yield build_small_text(_LABELS[key][language], language, size=_FONT_SIZE, after=1.0, keep=True)
     details = {
         "work": _describe_work(letter, exhibit["work"], rows) if rows else exhibit.get("work"),
         "product_version": exhibit.get("product_version"),

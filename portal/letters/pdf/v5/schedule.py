@@ -10,7 +10,12 @@ from portal.core.list_annex import MARK, build_list_annex_text
 from portal.letters.pdf.labels import format_count
 from portal.letters.pdf.page_template import LayoutContext, build_paragraph, build_small_text
 from portal.letters.pdf.v3.annexes import build_totals_table, build_works_table
-from portal.letters.pdf.v5.annex_headings import build_annex_heading, get_annex_letters, has_exhibits_annex
+from portal.letters.pdf.v5.annex_headings import (
+    build_annex_heading,
+    get_annex_letters,
+    has_exhibits_annex,
+    has_works_first,
+)
 from portal.letters.pdf.v5.conventions import format_date
 from portal.letters.pdf.v5.signatory_rows import is_marked_confidential
 from portal.letters.record.redaction import get_localized_name
@@ -64,7 +69,8 @@ def layout_schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
     """Yield the annex, or nothing if the letter has no schedule. A short one may follow the exhibits."""
     if not letter.has_schedule:
         return
-    yield OptionalPageBreak() if has_exhibits_annex(letter) or not works else PageBreak()
+    follows_exhibits = has_exhibits_annex(letter) and not has_works_first(letter)
+    yield OptionalPageBreak() if follows_exhibits or not works else PageBreak()
     yield build_annex_heading(letter, "schedule")
     languages, labels = letter.label_languages, _LABELS if letter.layout < 9 else _LAYOUT_9_LABELS
     if not works:

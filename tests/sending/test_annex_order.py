@@ -1,0 +1,87 @@
+"""An annex keeps its letter, and Review asks once if a change gives a cited annex another."""
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.campaigns.models import Campaign
+from portal.evidence import service as evidence
+from portal.letters.record.presentation import describe_presentation
+from tests.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
+
+CHECKBOX = 'name="accept_moved_annexes"'
+
+
+def add_exhibit(app, office):
+    return db.run(
+        evidence.add_exhibit,
+        office.staff,
+        campaign_id=office.letter.campaign_id,
+        title={"en": "A clip"},
+        captured_at=office.staff.at,
+        data=b"clip",
+        file_name="clip.mp4",
+        files=app.extensions["rensho-house"].files,
+    )
+
+
+def collect_works(office, collects_works):
+    campaign = db.read(campaigns.get_campaign, office.staff, office.letter.campaign_id)
+    unchanged = {key: getattr(campaign, key) for key in ("title", "addressee", "summary", "order_rule")}
+    db.run(
+        campaigns.update_campaign,
+        office.staff,
+        campaign_id=campaign.id,
+        collects_works=collects_works,
+        **unchanged,
+    )
+
+
+def keep_exhibits_first(office):
+    db.run(
+        lambda session, _act: session.execute(sa.update(Campaign).values(exhibits_first=True)), office.staff
+    )
+
+
+def test_works_stay_annex_a_when_an_exhibit_is_added(app, site, office):  # noqa: F811
+    collect_works(office, True)
+    office.edit("the fees", "the fees for the charts in Annex A")
+    add_exhibit(app, office)
+    assert CHECKBOX not in open_review(site)
+    assert describe_presentation(office.send().frame, "UTC")["presentation"]["works_first"]
+
+
+@pytest.mark.variation
+def test_case_that_had_an_exhibit_at_the_upgrade_keeps_its_order(app, office):
+    collect_works(office, True)
+    add_exhibit(app, office)
+    keep_exhibits_first(office)
+    assert "works_first" not in describe_presentation(office.send().frame, "UTC")["presentation"]
+
+
+@pytest.mark.variation
+def test_review_asks_once_when_collecting_works_moves_the_cited_exhibits(app, site, office):  # noqa: F811
+    collect_works(office, False)
+    office.edit("the fees", "the fees in Annex A")
+    add_exhibit(app, office)
+    collect_works(office, True)
+    page = press(site, open_review(site), 422, send="1", message="Thank you.")
+    assert all(part in page for part in (CHECKBOX, "is now “Annex B (Exhibits)”", "Thank you."))
+    assert office.column("SELECT id FROM round") == []
+    press(site, page, 303, send="1", accept_moved_annexes="y")
+    office.edit("Please keep", "Kindly keep")
+    assert CHECKBOX not in open_review(site)
+
+
+@pytest.mark.variation
+def test_review_asks_until_the_citation_follows_a_removed_exhibit(app, site, office):  # noqa: F811
+    collect_works(office, True)
+    keep_exhibits_first(office)
+    exhibit = add_exhibit(app, office)
+    office.edit("the fees", "the fees in Annex B")
+    assert CHECKBOX not in open_review(site)
+    db.run(evidence.remove_exhibit, office.staff, exhibit_id=exhibit.id)
+    assert "is now “Annex A (Schedule of Works)”" in open_review(site)
+    office.edit("Annex B", "Annex A")
+    assert CHECKBOX not in open_review(site)
