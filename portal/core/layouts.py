@@ -19,6 +19,9 @@ Version 13 leaves the number of signatories to their heading, and omits a coalit
 else to say.
 Version 14 salts each edition's record and schedule, and explains the mark of a confidential name beside the
 lists. Its receipts hold only each exhibit's number and a salted digest.
+Version 15 puts the schedule before the exhibits if the frame has ``works_first``, and says that an exhibit
+without an image is a separate file. Each language sorts its own signatories, and the record holds the UTC
+offset of each printed time.
 """
 
 from __future__ import annotations
@@ -26,7 +29,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-CURRENT: Final = 14
+CURRENT: Final = 15
 """The layout of new rounds. A round freezes it, so that its letter is issued as its signers saw it."""
 UNRECORDED: Final = 5
 """The layout of a round that was opened before rounds recorded theirs."""

@@ -17,11 +17,6 @@ NAMES = (("あ社", "Zephyr", "film"), ("か社", "Émeraude", "film"), ("さ社
 """In kana order."""
 
 
-@pytest.fixture(autouse=True)
-def _allow_layout_15(monkeypatch):
-    monkeypatch.setattr("portal.letters.pdf.letter.LAYOUT", 15)
-
-
 def build_projection(rule="gojuon", layout=15, *, are_supporters=False):
     signatories = [
         Signatory(en, {"ja": ja, "en": en}, "ja", category, Consent.public, "0" * 64, details=details)

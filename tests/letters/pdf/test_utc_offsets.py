@@ -15,11 +15,6 @@ from tests.lib.pdf.poppler import extract_pdf_text
 SUMMER, WINTER, TITLE = "2025-07-01T03:04:05Z", "2025-12-01T03:04:05Z", {"en": "Capture", "ja": "画面"}
 
 
-@pytest.fixture(autouse=True)
-def _allow_layout_15(monkeypatch):
-    monkeypatch.setattr("portal.letters.pdf.letter.LAYOUT", 15)
-
-
 def build_record(layout=15, **changes):
     content = make_letter_content(
         len(SIGNATORIES),

@@ -107,6 +107,7 @@ def test_projection_has_exactly_the_expected_keys():
             "format", "kind", "edition", "layout", "rehearsal", "reference", "date", "languages", "prevails", "association",
             "addressee", "delivery", "subject", "revision", "sections", "quorum", "order", "signatories", "schedule",
             "exhibits", "countersignatures", "mandate", "log", "seal", "verify_url", "commitment", "edition_salt",
+            "utc_offsets",
         }  # fmt: skip
         assert set(projection["signatories"]["named"][0]) == {
             "position",
@@ -115,6 +116,7 @@ def test_projection_has_exactly_the_expected_keys():
             "category",
             "consent",
             "signoff",
+            "sort_keys",
         }
         assert json.loads(canonical_json(projection)) == projection
 
