@@ -96,7 +96,7 @@ def test_leaving_saves_the_text_and_the_recipients_details(page: Page, draft: Sh
         page.fill(f"[name={name}]", value)
     page.locator("header a[href^='/']").first.click()
     page.wait_for_url(lambda current: current != url)
-    assert len(typed) == 7
+    assert len(typed) == 8
     assert load_recipient(draft) == before | typed
     assert "We ask you to stop. Today. Please." in draft.text
 
