@@ -169,7 +169,8 @@ def test_button_replaces_a_locked_link_with_one_email(app, office, send, subject
 def test_replacing_all_links_revokes_the_old_link_and_sends_a_new_one(app, office):
     circulate(office)
     old, status = Visitor(app), Status(app, office).open("?q=jane")
-    page = lxml.html.fromstring(status.client.get(status.rows[ACME].xpath("td//a/@href")[-1]).text)
+    (path,) = status.rows[ACME].xpath("td//a[starts-with(., 'Change signer')]/@href")
+    page = lxml.html.fromstring(status.client.get(path).text)
     status.submit(*page.xpath("//form[contains(., 'Replace all links')]"))
     assert status.url.endswith("?q=jane")
     assert (old.open(old.link).status, Visitor(app).status) == (404, 200)
