@@ -18,10 +18,10 @@ from portal.core.i18n.messages import msg
 from portal.web.forms import Form
 
 ORDER_LABELS: dict[str, Any] = {
-    "gojuon": _l("Japanese kana order"),
+    "gojuon": _l("Kana order in Japanese, otherwise alphabetical"),
     "alphabetical": _l("Alphabetical by English name"),
     "category": _l("By category"),
-    "associations_first": _l("Associations first, then companies, each in Japanese kana order"),
+    "associations_first": _l("Associations first, then companies"),
 }
 """Labels for `portal.members.names.OrderRule`."""
 

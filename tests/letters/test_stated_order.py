@@ -6,6 +6,7 @@ from portal.letters.issuance.snapshot import _describe_order
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.members.names import OrderRule
 from portal.signoffs.dto import RollLine
+from portal.signoffs.rounds.frame import describe_signatory_order
 from tests.lib.pdf.examples import make_projection, make_schedule_csv
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 
@@ -32,3 +33,14 @@ def test_pdf_claims_no_order_for_unsorted_names():
     text = strip_whitespace(extract_pdf_text(render_letter_pdf(record, make_schedule_csv([]))))
     assert "順不同" in text
     assert "アルファベット順" not in text
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("rule", "layout", "is_per_language"),
+    [("gojuon", 15, True), ("gojuon", 14, False), ("alphabetical", 15, False)],
+)
+def test_signers_are_told_that_only_japanese_is_in_kana_order(rule, layout, is_per_language):
+    sentence = describe_signatory_order({"order": rule, "layout": layout}).render("en")
+    assert sentence.startswith("Members are listed")
+    assert ("Outside Japanese text" in sentence) is is_per_language

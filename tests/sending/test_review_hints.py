@@ -14,7 +14,6 @@ from tests.sending.review_page import open_review, press, site  # noqa: F401 - a
 from tests.sending.test_without_mail_server import enter_server
 from tests.signoffs.rounds.review_form import read_review_form
 from tests.support.scenarios.office import LETTER
-from tests.support.scenarios.signers_page import enter_signers
 
 pytestmark = pytest.mark.variation
 
@@ -90,11 +89,3 @@ def test_local_links_are_pointed_out_once_there_is_a_mail_server(app, site, offi
 def test_review_links_to_exhibits(site, office):  # noqa: F811
     (path,) = lxml.html.fromstring(open_review(site)).xpath("//a[.='Add exhibits']/@href")
     assert "Add multiple exhibits" in site.get(office.staff, path)
-
-
-@pytest.mark.parametrize(("company", "is_unsorted"), [("株式会社北斗", True), ("ホクト", False)])
-def test_review_promises_an_order_only_if_the_names_can_be_sorted(site, office, company, is_unsorted):  # noqa: F811
-    lines = f"{company}, Jo, jo@hokuto.example"
-    path = enter_signers(site.client(office.staff), office.letter.id, lines=lines)
-    page = press(site, site.get(office.staff, path), 200, save_options="1", order_rule="gojuon")
-    assert ("No particular order" in page) == is_unsorted

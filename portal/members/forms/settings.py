@@ -27,10 +27,10 @@ from portal.web.forms import Form, StepUpForm
 from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
 
 _ORDER_RULE_CHOICES = [
-    ("gojuon", _l("Japanese kana order")),
+    ("gojuon", _l("Kana order in Japanese, otherwise alphabetical")),
     ("alphabetical", _l("Alphabetical, by Latin-script name")),
-    ("category", _l("By category, then in Japanese kana order")),
-    ("associations_first", _l("Associations first, then companies, each in Japanese kana order")),
+    ("category", _l("By category")),
+    ("associations_first", _l("Associations first, then companies")),
 ]
 
 

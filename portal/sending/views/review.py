@@ -29,7 +29,6 @@ from portal.drafting.text.redline import compare_languages
 from portal.drafting.tracked_requests import NumberedRequest, list_requests
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
 from portal.members import service as members
-from portal.members.names import is_sortable
 from portal.members.registry.ordering import list_member_ids
 from portal.members.views.contacts import decide_name
 from portal.notifications.mailer import refresh_mailer
@@ -480,7 +479,7 @@ def _describe_letter(act: Actor, letter_review: service.Review) -> dict[str, Any
         "signatory_style": SIGNATORY_STYLE_LABELS[
             letter_review.frame.get("presentation", {}).get("signatories", "names")
         ],
-        "signatory_order": _describe_order(letter_review),
+        "signatory_order": ORDER_LABELS[letter_review.frame["order"]],
         "notices": list_import_notices(letter_review.letter),
         "doubts": list_remaining_doubts(
             letter_review.letter, letter_review.document, letter_review.frame["addressee"]
@@ -513,15 +512,6 @@ def _describe_signers(act: Actor, letter_review: service.Review) -> dict[str, An
         if is_new_round and takes_supporters(letter_review.frame)
         else (),
     }
-
-
-def _describe_order(letter_review: service.Review) -> str:
-    rule = letter_review.frame["order"]
-    if all(is_sortable(line, rule) for line in letter_review.lines):
-        return str(ORDER_LABELS[rule])
-    return msg("No particular order (some phonetic or Latin-script names are missing)").render(
-        current_language()
-    )
 
 
 @route(bp, "/drafts/<letter_id>/preview.pdf", Permission.round_open)

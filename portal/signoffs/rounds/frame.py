@@ -407,4 +407,7 @@ def digest_frame_unsalted(frame: Mapping[str, Any]) -> str:
 
 def describe_signatory_order(frame: Mapping[str, Any]) -> LazyMessage:
     """Describe the order in which the members are listed."""
-    return names.describe_order_rule(frame["order"])
+    order = names.describe_order_rule(frame["order"])
+    if frame.get("layout", 0) < 15 or frame["order"] == names.OrderRule.alphabetical:
+        return order
+    return msg("%(order)s Outside Japanese text, alphabetical order replaces kana order.", order=order)
