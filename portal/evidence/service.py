@@ -11,6 +11,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.annex_changes import record_annex_change
@@ -450,9 +451,7 @@ def load_exhibits(
     session: Session, campaign_id: str, *, include_removed: bool = False
 ) -> tuple[ExhibitView, ...]:
     """Return the exhibits of a campaign, ordered by number. The caller checks access."""
-    rows = session.scalars(
-        sa.select(Exhibit).where(Exhibit.campaign_id == campaign_id).order_by(Exhibit.number)
-    )
+    rows = sorted(db.list_related(session, Exhibit.campaign_id, campaign_id), key=lambda row: row.number)
     return tuple(_to_view(row) for row in rows if include_removed or row.removed_at is None)
 
 
