@@ -53,8 +53,7 @@ from portal.ops.settings import mail_check
 from portal.ops.settings import service as stored_settings
 from portal.privacy.purge import read_retention_period
 from portal.signoffs.receipts.checkpoint import build_checkpoint_context
-from portal.signoffs.requests import codes, failed_emails, scope
-from portal.signoffs.requests.companies import has_handed_over
+from portal.signoffs.requests import codes, companies, failed_emails, scope
 from portal.signoffs.requests.former_signers import get_case_roles
 from portal.signoffs.requests.grants import GrantedRole
 from portal.signoffs.requests.link_holders import find_link_holders, find_signer_to_ask
@@ -80,7 +79,7 @@ def create_hooks(installation: Installation) -> Hooks:
         needs_second_factor=needs_second_factor,
         sso_registry=SsoRegistryAdapter(),
         supports_reauthentication=identity.supports_reauthentication,
-        has_handed_over=partial(db.fetch, has_handed_over),
+        has_handed_over=has_handed_over,
         find_seat_names=find_seat_names,
         resume_seat=resume_seat,
         can_see=can_see,
@@ -304,6 +303,11 @@ def find_seat_names(seat_id: str, person_id: str) -> tuple[bool, Mapping[str, st
     except NotFound:
         return False, None
     return (True, seat.member_names) if seat.person_id == person_id else (False, None)
+
+
+def has_handed_over(form_seat_id: str, seat_id: str) -> bool:
+    """Return True if a form was opened by a signer who has since handed over, and is copied as *seat_id*."""
+    return db.fetch(companies.has_handed_over, form_seat_id, seat_id)
 
 
 def resume_seat(act: Actor, session_id: str, seat_id: str) -> str | None:

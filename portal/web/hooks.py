@@ -41,7 +41,6 @@ class Hooks:
 
     # Seats and visibility
     has_handed_over: Callable[[str, str], bool]
-    """Documented in `portal.signoffs.requests.companies`."""
     find_seat_names: Callable[[str, str], tuple[bool, Mapping[str, str] | None]]
     resume_seat: Callable[[Actor, str, str], str | None]
     can_see: Callable[[Actor, Mapping[str, Any]], bool]
