@@ -336,6 +336,12 @@ def list_threads(session: Session, act: Actor, *, revision_id: str) -> tuple[Thr
     )
 
 
+def has_written(session: Session, act: Actor, revision_id: str, text: str) -> bool:
+    """Return True if the actor's company has a comment with exactly this text on the revision."""
+    query = sa.select(Comment.id).filter_by(revision_id=revision_id, member_id=act.member_id, text=text)
+    return session.scalar(query.limit(1)) is not None
+
+
 def count_awaiting_staff(session: Session, letter_id: str) -> int:
     """Count open proposals, and members' open threads that do not end in a staff reply. No access check."""
     if not (open_count := session.scalar(select_open_count(letter_id))):

@@ -7,14 +7,13 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
-import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.drafting import service as drafting
-from portal.drafting.models import Comment
+from portal.drafting.discussion.comments import has_written
 from portal.signoffs.answers.confirmation import find_list_to_offer
 from portal.signoffs.answers.participation import (
     comment_on_letter,
@@ -160,10 +159,7 @@ def submit_entry(session: Session, act: Actor, *, round_id: str, entry: ListEntr
 def send_remarks(session: Session, act: Actor, *, round_id: str, text: str) -> None:
     """Add *text* as a comment on the whole letter for staff, unless an earlier attempt to answer did so."""
     revision = drafting.load_revision(session, take_part(session, act, round_id=round_id).revision_id)
-    is_sent = sa.exists().where(
-        Comment.revision_id == revision.id, Comment.member_id == act.member_id, Comment.text == text
-    )
-    if not session.scalar(sa.select(is_sent)):
+    if not has_written(session, act, revision.id, text):
         language = drafting.order_languages(revision.document.languages, act.language)[0]
         comment_on_letter(session, act, revision_id=revision.id, language=language, place=("", ""), text=text)
 
