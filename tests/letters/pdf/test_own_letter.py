@@ -51,8 +51,8 @@ def test_german_letter_without_schedule_has_local_date_and_no_english_page_label
 
 
 def test_local_dates_fall_back_to_iso_format():
-    dates = format_local_dates(date(2026, 3, 1), ("en-GB", "ja", "fr", "qqq", "my"))
-    assert dates == {"fr": "1 mars 2026", "qqq": "2026-03-01", "my": "2026-03-01"}
+    dates = format_local_dates(date(2026, 3, 1), ("en-GB", "ja", "fr", "qqq", "bo"))
+    assert dates == {"fr": "1 mars 2026", "qqq": "2026-03-01", "bo": "2026-03-01"}
 
 
 def test_cc_recipients_are_laid_out():
