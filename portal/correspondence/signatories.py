@@ -1,4 +1,4 @@
-"""Decide which companies are a case's signatory members. The caller checks access."""
+"""Decide which companies are a case's signatory members and supporters. The caller checks access."""
 
 from __future__ import annotations
 
@@ -12,22 +12,24 @@ from portal.campaigns.choices import load_choices
 from portal.campaigns.declines import has_declined
 from portal.letters.register.case_names import list_sealed_ids
 from portal.letters.register.queries import get_issue_row
+from portal.letters.register.signatures import list_signatures
 from portal.members.invitations.signers import is_current_member
 from portal.members.member_merge import list_company_ids, map_merged_ids
-from portal.signoffs import tally
 
 
 @db.cached_query
-def map_signatures(session: Session, campaign_id: str) -> Mapping[str, bool]:
-    """Map each member on a sealed letter or supplement, by current ID, to whether a signature remains."""
+def map_signatures(session: Session, campaign_id: str, *, supporters: bool = False) -> Mapping[str, bool]:
+    """Map each member on a sealed letter or supplement, by current ID, to whether a signature remains.
+
+    With *supporters*, map the outside organisations instead.
+    """
     merged = map_merged_ids(session)
+    issues = (get_issue_row(session, issue_id) for issue_id in list_sealed_ids(session, campaign_id))
     remains: dict[str, bool] = {}
-    for issue_id in list_sealed_ids(session, campaign_id):
-        issue = get_issue_row(session, issue_id)
-        withdrawn = {signoff.member_id for signoff in tally.list_late_withdrawals(session, issue.round_id)}
-        for entry in issue.record["signatories"]["named"]:  # The full record names every member.
-            company_id = merged.get(entry["member"], entry["member"])
-            remains[company_id] = remains.get(company_id) or entry["member"] not in withdrawn
+    for signature in list_signatures(session, *issues, with_withdrawn=True):
+        if signature.is_supporter == supporters:
+            company_id = merged.get(signature.member_id, signature.member_id)
+            remains[company_id] = remains.get(company_id) or not signature.is_withdrawn
     return remains
 
 
@@ -56,3 +58,8 @@ def list_signatory_members(
         and is_current_member(session, member_id)
         and not has_declined(session, campaign_id, list_company_ids(session, member_id))
     ]
+
+
+def list_signatory_supporters(session: Session, campaign_id: str) -> list[str]:
+    """Return the IDs of the supporters that have a signature left on a sealed letter or supplement."""
+    return [key for key, remains in map_signatures(session, campaign_id, supporters=True).items() if remains]

@@ -45,6 +45,7 @@ from portal.letters.register import case_names, emails, queries
 from portal.letters.register.addenda import LetterAddenda
 from portal.letters.register.queries import get_latest_copies
 from portal.letters.register.readers import get_original, is_withheld_from
+from portal.letters.register.signatures import load_record
 from portal.letters.register.withdrawals import WithdrawalSummary, get_edition_withdrawals
 from portal.members import service as members
 from portal.signoffs import service as signoffs
@@ -317,7 +318,7 @@ def list_addressee_edition_readers(session: Session, issue_id: str) -> frozenset
     """Return the ids of the members that may read the addressee edition. Internal to this package."""
     if not members.get_association(session).settings.get("members_get_addressee_edition"):
         return frozenset()
-    record = queries.load_record(session, session.get_one(Issue, issue_id))
+    record = load_record(session, session.get_one(Issue, issue_id))
     signatories = () if is_statement(record["addressee"]) else record["signatories"]["named"]
     return frozenset(signatory["member"] for signatory in signatories)
 

@@ -33,6 +33,7 @@ from portal.letters.models import IN_FORCE_STATES, Issue, IssueState, Notice, No
 from portal.letters.record.supporters import list_all_named
 from portal.letters.register import queries
 from portal.letters.register.addenda import LetterAddenda
+from portal.letters.register.signatures import list_signatures
 from portal.members import service as members
 from portal.signoffs import emails, tally
 from portal.signoffs import service as signoffs
@@ -253,9 +254,8 @@ def _find_pending_supplement(session: Session, row: Issue) -> str | None:
 
 def _get_signatory_ids(session: Session, row: Issue) -> Collection[str]:
     """Return the members that signed the letter or a supplement in force, and those they were merged into."""
-    supplements = queries.list_sealed_supplements(session, row)
-    letters = [row, *(supplement for supplement in supplements if supplement.state in IN_FORCE_STATES)]
-    member_ids = {entry["member"] for letter in letters for entry in letter.record["signatories"]["named"]}
+    signatures = list_signatures(session, *queries.list_with_supplements(session, row), with_withdrawn=True)
+    member_ids = {signature.member_id for signature in signatures if not signature.is_supporter}
     return members.include_merge_targets(session, member_ids)
 
 

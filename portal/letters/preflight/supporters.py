@@ -12,10 +12,10 @@ from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.i18n.messages import msg, msg_plural
 from portal.identity.people.email_addresses import address_key
-from portal.letters.models import IN_FORCE_STATES
 from portal.letters.preflight.findings import Finding
 from portal.letters.record import supporters as recorded
 from portal.letters.register import queries
+from portal.letters.register.signatures import list_signatures
 from portal.lib.company_names import get_base_key
 from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import find_issuer_conflict
@@ -96,10 +96,9 @@ def _iter_sealed_names(session: Session, full: Mapping[str, Any]) -> Iterator[tu
     if "supplements" not in full:
         return
     original = queries.get_issue_by_reference(session, full["supplements"]["reference"])
-    for issue in (original, *queries.list_sealed_supplements(session, original)):
-        withdrawn = {signoff.member_id for signoff in tally.list_late_withdrawals(session, issue.round_id)}
-        names = _iter_names(issue.record, issue.round_id) if issue.state in IN_FORCE_STATES else ()
-        yield from ((name, entry) for name, entry in names if entry.member_id not in withdrawn)
+    for signature in list_signatures(session, *queries.list_with_supplements(session, original)):
+        entry = _Entry(signature.issue.round_id, signature.member_id, signature.is_supporter)
+        yield from ((name, entry) for name in signature.entry["names"].values())
 
 
 def _iter_names(record: Mapping[str, Any], round_id: str) -> Iterator[tuple[str, _Entry]]:

@@ -35,6 +35,7 @@ from portal.letters.register.addenda import (
     SignatoryStatus,
     SupporterGroup,
 )
+from portal.letters.register.signatures import list_signatures
 from portal.members.member_merge import map_merged_ids
 from portal.members.service import get_association
 from portal.signoffs import tally
@@ -175,14 +176,12 @@ def _deduct_duplicates(
     """
     if addenda.first or not (merged := map_merged_ids(session)):
         return addenda
-    entries: list[Mapping[str, Any]] = []
-    for issue in (row, *(get_issue_by_reference(session, key) for key in addenda.active_supplements)):
-        withdrawn = _list_withdrawn_ids(session, issue)
-        entries += (
-            entry
-            for entry in issue.record["signatories"]["named"]
-            if Consent(entry["consent"]) in visible and entry["member"] not in withdrawn
-        )
+    supplements = (get_issue_by_reference(session, key) for key in addenda.active_supplements)
+    entries = [
+        signature.entry
+        for signature in list_signatures(session, row, *supplements)
+        if not signature.is_supporter and Consent(signature.entry["consent"]) in visible
+    ]
     # Each company keeps its last entry: a joint issuer's, or else that of the record that survived the merge.
     entries.sort(key=lambda entry: (bool(entry.get("issuer")), entry["member"] not in merged))
     kept = {merged.get(entry["member"], entry["member"]): entry["signoff"] for entry in entries}
@@ -252,20 +251,6 @@ def load_issues_together(session: Session, campaign_ids: Sequence[str]) -> None:
         db.prime_query(session, get_issue_by_reference, row.reference, result=row)
 
 
-def load_record(session: Session, issue: Issue) -> Any:
-    """Return the issue's full record, which is not loaded with its row."""
-    return (
-        _query_records(session, issue.id)[0].record
-        if "record" in sa.inspect(issue).unloaded
-        else issue.record
-    )
-
-
-@db.batched_query("id")
-def _query_records() -> sa.Select[Any]:
-    return sa.select(Issue.id, Issue.record)
-
-
 def list_notices(session: Session, issue_id: str) -> Sequence[Notice]:
     """Return a letter's notices, oldest first."""
     return db.list_related(session, Notice.issue_id, issue_id)
@@ -295,22 +280,17 @@ def find_rejoined_ids(session: Session, row: Issue, edition: str) -> set[str]:
     visible, current = VISIBLE_CONSENTS[EditionKind(edition)], list[Mapping[str, Any]]()
     for issue in list_sealed_supplements(session, original):
         if issue.state in IN_FORCE_STATES and (edition != "public" or issue.published_at):
-            gone = {*_list_withdrawn_ids(session, issue), *find_removed_names(session, issue, edition)}
+            removed = find_removed_names(session, issue, edition)
             current += (
-                entry
-                for entry in list_all_named(issue.record)
-                if entry["consent"] in visible and entry["member"] not in gone
+                new.entry
+                for new in list_signatures(session, issue)
+                if new.entry["consent"] in visible and new.member_id not in removed
             )
-    withdrawn = _list_withdrawn_ids(session, row)
     return {
-        old["member"]
-        for old in list_all_named(row.record)
-        if old["member"] in withdrawn and any(_is_same_signatory(old, new) for new in current)
+        old.member_id
+        for old in list_signatures(session, row, with_withdrawn=True)
+        if old.is_withdrawn and any(_is_same_signatory(old.entry, new) for new in current)
     }
-
-
-def _list_withdrawn_ids(session: Session, row: Issue) -> set[str]:
-    return {signoff.member_id for signoff in tally.list_late_withdrawals(session, row.round_id)}
 
 
 def _is_same_signatory(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
@@ -336,6 +316,11 @@ def list_sealed_supplements(session: Session, row: Issue) -> Sequence[Issue]:
     ids = follow_ups.list_supplement_ids(session, row.campaign_id, row.reference)
     rows = db.list_related(session, Issue.letter_id, *ids, where=_IS_SEALED)
     return sorted(rows, key=lambda issue: (issue.reserved_at, issue.reference))
+
+
+def list_with_supplements(session: Session, row: Issue) -> list[Issue]:
+    """Return a letter and its sealed supplements that are in force, oldest first."""
+    return [row, *(one for one in list_sealed_supplements(session, row) if one.state in IN_FORCE_STATES)]
 
 
 def describe_supplemented_letter(session: Session, first: Mapping[str, str]) -> dict[str, Any]:

@@ -9,9 +9,8 @@ from sqlalchemy.orm import Session
 from portal.campaigns.declines import has_declined
 from portal.drafting import service as drafting
 from portal.letters.models import Issue
-from portal.letters.record.supporters import list_all_named
 from portal.letters.register import queries
-from portal.signoffs import tally
+from portal.letters.register.signatures import list_signatures
 
 _is_delivered: Callable[[Session, str], bool] | None = None
 
@@ -48,10 +47,5 @@ def get_original(session: Session, issue: Issue) -> Issue:
 def list_signatory_ids(session: Session, issue: Issue) -> set[str]:
     """Return the members and supporters on the letter or its supplements that have not withdrawn."""
     original = get_original(session, issue)
-    member_ids: set[str] = set()
-    for row in {issue, original, *queries.list_sealed_supplements(session, original)}:
-        withdrawn = {signoff.member_id for signoff in tally.list_late_withdrawals(session, row.round_id)}
-        member_ids |= {
-            entry["member"] for entry in list_all_named(queries.load_record(session, row))
-        } - withdrawn
-    return member_ids
+    issues = {issue, original, *queries.list_sealed_supplements(session, original)}
+    return {signature.member_id for signature in list_signatures(session, *issues)}
