@@ -1,6 +1,7 @@
 """The current copy: an unsealed PDF of a letter's public text with today's signatories.
 
-It is built from the same addenda as the public page, and is never stored.
+It is built from the same addenda as the public page, and is never stored. It leaves out the works and
+exhibits, so it also serves as the short copy of a letter whose signatories have not changed.
 
 Each process caches eight copies by their content, so a removed name leaves the copy at once.
 """
@@ -12,7 +13,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import date
 from functools import lru_cache
-from typing import Any
+from typing import Any, Literal
 
 from sqlalchemy.orm import Session
 
@@ -28,13 +29,18 @@ from portal.letters.models import Edition, Issue
 from portal.letters.pdf.letter import render_copy_pdf
 from portal.letters.record.dates import format_local_dates
 from portal.letters.record.images import load_record_images
+from portal.letters.record.redaction import is_exhibit_withheld
 from portal.letters.record.schema import LAYOUT, add_sort_keys
 from portal.letters.record.supporters import list_all_named, list_supporters
 from portal.letters.register import queries
+from portal.letters.register.addenda import LetterAddenda
 from portal.letters.register.readers import get_original, list_signatory_ids
 from portal.members import service as members
 from portal.members.names import OrderRule, get_sort_key
 from portal.signoffs.rounds.queries import get_roll
+
+CopyKind = Literal["current", "list", "short"]
+"""The text with changed signatories, only a finished PDF's changed list, or the short copy."""
 
 _rendering = threading.Lock()
 
@@ -54,7 +60,21 @@ class CurrentCopy:
     day: date
     contact: str
     is_published: bool
-    is_list_only: bool
+    kind: CopyKind
+
+
+def choose_copy_kind(projection: Mapping[str, Any], addenda: LetterAddenda) -> CopyKind | None:
+    """Return the kind of copy to offer beside a letter's public edition, or None if there is no copy.
+
+    While the signatories are as sealed, there is one only if an annex has works or exhibits to leave out.
+    """
+    if not addenda.stands:
+        return None
+    if addenda.has_changed_signatories:
+        return "list" if "pdf" in projection else "current"
+    has_works = (projection.get("schedule") or {}).get("works")
+    has_exhibits = not all(map(is_exhibit_withheld, projection.get("exhibits") or ()))
+    return "short" if (has_works or has_exhibits) and "pdf" not in projection else None
 
 
 def find_copy(session: Session, act: Actor, *, issue_id: str) -> CurrentCopy | None:
@@ -69,20 +89,20 @@ def find_copy_for(
 ) -> CurrentCopy | None:
     """Return the copy for the company with *member_ids*: by default for the public, and with None for staff.
 
-    Only staff and signatories get an unpublished letter or addition. There is no copy if the letter has
-    ended or its signatories are as sealed.
+    Only staff and signatories get an unpublished letter or addition. `choose_copy_kind` decides whether
+    there is a copy.
     """
     row = get_original(session, session.get_one(Issue, issue_id))
     is_insider = member_ids is None or any(key in list_signatory_ids(session, row) for key in member_ids)
     if not (row.published_at or (is_insider and row.sealed_at)):
         return None
     addenda = queries.build_addenda(session, row, "public", with_unpublished=is_insider)
-    if not (addenda.stands and addenda.has_changed_signatories):
+    projection = session.get_one(Edition, (row.id, "public")).projection
+    if not (kind := choose_copy_kind(projection, addenda)):
         return None
     letters = (addenda, *addenda.active_supplements.values())
     statuses = (status for letter in letters for status in (*letter.names, *letter.supporters.names))
     named = frozenset(status.signoff for status in statuses if status.names and not status.withdrew_at)
-    projection = session.get_one(Edition, (row.id, "public")).projection
     association = members.get_association(session)
     zone = association.settings.get("timezone") or projection.get("time_zone") or "UTC"
     return CurrentCopy(
@@ -98,7 +118,7 @@ def find_copy_for(
         day=to_local_time(act.at, DateStyle(zone=zone)).date(),
         contact=association.contact,
         is_published=row.published_at is not None,
-        is_list_only="pdf" in projection,
+        kind=kind,
     )
 
 
@@ -156,7 +176,7 @@ def _build_record(session: Session, copy: CurrentCopy) -> dict[str, Any]:
             category: {code: get_category_label(category).render(code) for code in sealed["languages"]}
             for category in {entry["category"] for entry in named}
         }
-    if copy.is_list_only:
+    if copy.kind == "list":
         record |= {"sections": {}, "paper": record.pop("pdf").get("paper") or sealed.get("paper")}
         for entry in named:  # There is no signature block to name the joint issuers.
             entry.pop("issuer", None)

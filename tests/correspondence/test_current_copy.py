@@ -148,7 +148,7 @@ def test_only_staff_and_signatories_get_unpublished_names(issued):
         ]
         return [copy and copy.total for copy in copies]
 
-    assert list_totals() == [None] * 4
+    assert list_totals() == [3, 3, None, None]  # The short copy.
     withdraw(issued, 2, issued.letter)
     supplement = issued.issue_supplement(3)
     assert list_totals() == [3, 3, None, None]

@@ -68,7 +68,7 @@ def letter(reference: str) -> ResponseReturnValue:
     return render_template(
         "correspondence/letter.html",
         page=page,
-        has_copy=addenda.stands and addenda.has_changed_signatories and not addenda.first,
+        copy_kind=current_copy.choose_copy_kind(page.projection, addenda),
         coalition=coalition,
         contacts=press.list_contacts(page.projection, db.fetch(press.find_contact)),
         shown=language,

@@ -167,8 +167,8 @@ class Verdict:
             )
         if self.facts.get("unsealed_copy"):
             return msg(
-                "This file is marked as a copy with an updated list of signatories. It is not sealed, so it "
-                "cannot be verified."
+                "This file is marked as a copy of a letter. It is not sealed, so it cannot be verified. "
+                "Use the sealed original instead."
             )
         if not self.finished and not self.was_interrupted:
             return RENDERING_CHANGED_MESSAGE

@@ -344,11 +344,11 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
 def _send_related_pdf(issue_id: str, kind: str) -> Response:
     """Send the current copy (``current.pdf``), or the letter that a supplement joins (``original.pdf``).
 
-    ``text.pdf`` is the copy if there is one with the letter's text, and otherwise the original.
+    ``text.pdf`` is the copy if it has the letter's text and changed signatories, and otherwise the original.
     """
     act, files = current_actor(), current_installation().files
     copy = None if kind == "original.pdf" else db.read(current_copy.find_copy, act, issue_id=issue_id)
-    if kind == "current.pdf" or (copy and not copy.is_list_only):
+    if kind == "current.pdf" or (copy and copy.kind == "current"):
         return send_download(*current_copy.render_copy(copy, files.get))
     original = db.read(service.get_original_edition, act, issue_id=issue_id)
     return send_download(files.get(original.file_digest), build_file_name(original.projection))
