@@ -398,11 +398,16 @@ def get_verdict(session: Session, round_id: str, at: datetime) -> Verdict:
 def get_displayed_verdict(session: Session, view: RoundView, now: datetime) -> Verdict:
     """Evaluate the quorum as of `RoundView.displayed_at`. It is provisional if objections could defeat it.
 
+    A cancelled round's tally includes the approvals that were waiting for an objection period to end.
     Never decide a round with this verdict.
     """
     actual = get_verdict(session, view.id, view.counted_at(now))
     if not view.amendments:
         return actual
+    if view.state is RoundState.cancelled:
+        counts, waiting = actual.tally, len(get_pending_approvals(session, view.id, view.counted_at(now)))
+        counts = replace(counts, approved=counts.approved + waiting, unanswered=counts.unanswered - waiting)
+        return replace(actual, tally=counts)
     expected = get_verdict(session, view.id, view.displayed_at(now))
     return replace(expected, provisional=expected.reached and not actual.is_certain)
 
