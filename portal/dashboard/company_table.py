@@ -29,7 +29,7 @@ from portal.members.names import get_order_rule_for_language, sort_members
 from portal.members.registry.membership import list_former_ids
 from portal.members.registry.ordering import sort_ids_by_name
 from portal.sending import signers as planning
-from portal.sending.drafts import list_planned_signers
+from portal.sending.drafts import list_continuing_signers, list_planned_signers
 from portal.sending.matching import get_name_keys
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
@@ -317,7 +317,12 @@ def _to_board(status: CampaignStatus, lines: Sequence[BoardRow]) -> CampaignBoar
 
 
 def _list_planned(session: Session, status: CampaignStatus) -> Sequence[planning.Signer]:
-    return list_planned_signers(session, status.letter.id) if status.letter and not status.round else ()
+    """Return the stored list of a letter without a round, or else the signers that a follow-up inherits."""
+    if not (letter := status.letter) or status.round:
+        return ()
+    planned = list_planned_signers(session, letter.id)
+    inherits = letter.number > 1 and letter.is_editable and not planned
+    return list_continuing_signers(session, letter) if inherits else planned
 
 
 def _add_planned(

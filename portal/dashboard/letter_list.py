@@ -73,11 +73,18 @@ def load_rows(
     return [
         LetterRow(
             todos.board,
-            tuple(item for item in todos.all_items if not item.optional),
+            _list_tasks(act, todos),
             _count_signatories(session, todos.board),
         )
         for todos in todo.sort_by_urgency(all_todos)
     ]
+
+
+def _list_tasks(act: Actor, todos: todo.CampaignTodos) -> tuple[todo.TodoItem, ...]:
+    """Return the required tasks. An officer's countersignature goes ahead of another letter's next step."""
+    own = {Permission.countersignature_place} if act.may(Permission.countersignature_place) else set()
+    tasks = (item for item in todos.all_items if not item.optional)
+    return tuple(sorted(tasks, key=lambda item: (not item.urgent, item.permission not in own)))
 
 
 def _load_todos(session: Session, act: Actor, campaign_id: str, today: date) -> todo.CampaignTodos:

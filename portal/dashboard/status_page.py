@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import date
+from itertools import takewhile
 
 from sqlalchemy.orm import Session
 
@@ -14,6 +15,8 @@ from portal.dashboard import progress, todo
 from portal.dashboard.progress import CampaignStatus
 from portal.dashboard.todo import CampaignTodos
 from portal.drafting import service as drafting
+from portal.letters.dto import IssueView
+from portal.letters.service import list_campaign_issues
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.overview import RoundOverview, get_round_overview
@@ -32,6 +35,8 @@ class StatusPage:
     """Whether the letter has been sent again since this round, for signature or for comments."""
     invited_officers: tuple[members.InvitationView, ...] = ()
     has_offline_answers: bool = False
+    earlier_issues: tuple[IssueView, ...] = ()
+    """The case's letters that were issued before this one, without their supplements."""
 
     @property
     def mail_scope(self) -> tuple[str, ...]:
@@ -80,7 +85,14 @@ class StatusPage:
 def get_status_page(session: Session, act: Actor, status: CampaignStatus, today: date) -> StatusPage:
     """Return the page of a letter that is not, or no longer, in a round."""
     todos = todo.get_campaign_todos(session, act, status, today)
-    return StatusPage(status, todos, _list_invitation_tasks(session, act, status), None, is_outdated=False)
+    return StatusPage(
+        status,
+        todos,
+        _list_invitation_tasks(session, act, status),
+        None,
+        is_outdated=False,
+        earlier_issues=_list_earlier_issues(session, status),
+    )
 
 
 def get_round_status_page(
@@ -100,7 +112,17 @@ def get_round_status_page(
         is_outdated=latest.id != round_id or status.circulation is not None,
         invited_officers=todo.list_awaited_officers(session, status),
         has_offline_answers=todo.has_offline_answers(session, round_),
+        earlier_issues=_list_earlier_issues(session, status),
     )
+
+
+def _list_earlier_issues(session: Session, status: CampaignStatus) -> tuple[IssueView, ...]:
+    letter = status.letter
+    if letter is None or letter.number == 1 or letter.supplements:
+        return ()
+    issues = list_campaign_issues(session, letter.campaign_id)
+    earlier = takewhile(lambda issue: issue.letter_id != letter.id, issues)
+    return tuple(issue for issue in earlier if not issue.supplements)
 
 
 def _list_invitation_tasks(

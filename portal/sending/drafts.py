@@ -181,8 +181,19 @@ def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signe
         return () if is_sent else list_late_signers(session, act, letter=letter)
     entry_ids = {key: key for key in requests.list_letter_requests(session, act, letter_id=letter_id)}
     if not entry_ids and letter.number > 1:
-        entry_ids = _map_continuing_entries(session, letter)
-    signers = look_up_signers(session, letter_id, [*entry_ids.values()])
+        return list_continuing_signers(session, letter)
+    return _build_signers(session, letter, entry_ids)
+
+
+def list_continuing_signers(session: Session, letter: drafting.LetterView) -> tuple[Signer, ...]:
+    """Return the signers that a follow-up starts with. No access check."""
+    return _build_signers(session, letter, _map_continuing_entries(session, letter))
+
+
+def _build_signers(
+    session: Session, letter: drafting.LetterView, entry_ids: Mapping[str, str]
+) -> tuple[Signer, ...]:
+    signers = look_up_signers(session, letter.id, [*entry_ids.values()])
     omitted = {*list_former_ids(session), *letter.unticked, *letter.dropped}
     return tuple(
         replace(signer, company=member.names.get(member.language, ""), member_id=member.member_id)

@@ -229,6 +229,7 @@ def test_follow_up_cites_the_exhibits_while_the_case_has_any(issued):
 
     assert count_citations() == [1, 1]
     staff = issued.scenario.staff
+    db.run(signoffs.abandon_letter, staff, letter_id=issued.scenario.letter_id)
     for exhibit in db.read(evidence.list_exhibits, staff, campaign_id=issued.scenario.campaign_id):
         db.run(evidence.remove_exhibit, staff, exhibit_id=exhibit.id)
     assert count_citations() == [0, 0]

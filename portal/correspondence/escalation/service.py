@@ -36,6 +36,9 @@ from portal.letters.register.case_names import list_removed_names
 from portal.members import service as members
 
 OMISSION = msg("(A passage is omitted because it mentions a name or work that is not public.)")
+IN_PROGRESS_MESSAGE = msg(
+    "A letter to this recipient is already in progress. Continue with it, or discard it."
+)
 
 
 def build_escalation_draft(
@@ -83,13 +86,17 @@ def start_follow_up_letter(
 ) -> LetterView:
     """Start a letter that repeats the case's unmet demands, if any. It is edited and signed like any other.
 
-    It has the recipient of the letter that it follows up. Raise `Conflict` if every demand is met, and
-    `ValidationError` if *deadline* is not in the future or an unissued letter has another recipient.
+    It has the recipient of the letter that it follows up. Raise `Conflict` if every demand is met or
+    `has_follow_up_in_progress`, and `ValidationError` if *deadline* is not in the future or an unissued
+    letter has another recipient.
     """
     require_permission(act, Permission.letter_create)
     issue, case = _load_case(session, act, issue_id, today, zone)
     if case.demands and all(status.assessment is Assessment.met for status in case.demands):
         raise Conflict(msg("All demands have been met."))
+    campaigns.lock_campaign(session, issue.campaign_id)
+    if has_follow_up_in_progress(session, issue):
+        raise Conflict(IN_PROGRESS_MESSAGE)
     if deadline <= today:
         raise ValidationError([FieldError("deadline", msg("Enter a date in the future."))])
     has_exhibits = bool(load_exhibits(session, issue.campaign_id))
@@ -97,6 +104,16 @@ def start_follow_up_letter(
     text = build_follow_up_letter(case, deadline, annexes=annexes)
     restore_recipient(session, act, issue.letter_id, case.letter["addressee"])
     return follow_ups.create_follow_up_letter(session, act, letter_id=issue.letter_id, text=text)
+
+
+def has_follow_up_in_progress(session: Session, issue: IssueView) -> bool:
+    """Return True if the case has a later, unissued letter to the same recipient. No access check."""
+    number = load_letter(session, issue.letter_id).number
+    rows = follow_ups.list_active_letters(session, issue.campaign_id)
+    addressee = campaigns.load_campaign(session, issue.campaign_id).addressee
+    return is_same_or_respelled(issue.editions[0].projection["addressee"], addressee) and any(
+        row.number > number and load_letter(session, row.id).is_editable for row in rows
+    )
 
 
 def _load_case(

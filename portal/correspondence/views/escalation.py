@@ -97,9 +97,13 @@ def keep_omitted(issue_id: str, purpose: str) -> ResponseReturnValue:
 
 @route(bp, "/issues/<issue_id>/follow-up", Permission.letter_create, methods=("GET", "POST"))
 def follow_up(issue_id: str) -> ResponseReturnValue:
-    """Start a follow-up letter that repeats the unmet demands."""
+    """Start a follow-up letter that repeats the unmet demands, or go to the one in progress."""
     act, form = current_actor(), forms.FollowUpForm()
     issue = db.read(service.get_correspondence_issue, act, issue_id=issue_id)
+    if db.fetch(escalation.has_follow_up_in_progress, issue):
+        return flash_and_redirect(
+            escalation.IN_PROGRESS_MESSAGE, "desk.status", campaign_id=issue.campaign_id
+        )
     result = submit_form(
         form,
         lambda: db.run(

@@ -1,0 +1,64 @@
+"""The pages of a case stay true while it has a follow-up or a supplement in progress."""
+
+from datetime import date
+
+import pytest
+
+from portal import db
+from portal.core.errors import Conflict
+from portal.correspondence.escalation.service import start_follow_up_letter
+from portal.signoffs import service as signoffs
+from tests.application.small_app import client_of
+from tests.signoffs.scenario import AT
+
+pytestmark = pytest.mark.integration
+
+
+def start_follow_up(issued):
+    return issued.run(start_follow_up_letter, deadline=date(2027, 9, 1), today=AT.date())
+
+
+def read_page(app, issued, name):
+    client = client_of(app, issued.scenario.staff)
+    return client.get(f"/campaigns/{issued.scenario.campaign_id}/{name}", follow_redirects=True).text
+
+
+def test_draft_status_links_to_the_issued_letter(app_and_letter):
+    app, issued = app_and_letter
+    link = f'<a href="/rounds/{issued.round.id}">{issued.letter.reference}</a>'
+    assert link not in read_page(app, issued, "status")
+    start_follow_up(issued)
+    assert link in read_page(app, issued, "status")
+
+
+@pytest.mark.variation
+def test_related_letters_have_reference_numbers(app_and_letter):
+    app, issued = app_and_letter
+    supplement = issued.issue_supplement(3)
+    start_follow_up(issued)
+    page = read_page(app, issued, "letters")
+    assert f">{supplement.reference}</a>" in page
+    assert f"Supplement to {issued.letter.reference}" in page
+
+
+@pytest.mark.variation
+def test_letters_leads_with_the_officers_countersignature(app_and_letter):
+    app, issued = app_and_letter
+    scenario = issued.scenario
+    issued.start_supplement()
+    scenario.open("1")
+    scenario.carry(3)
+    start_follow_up(issued)
+    page = client_of(app, scenario.officers[0]).get("/").text
+    assert page.index("awaiting an officer") < page.index("has not been sent to members")
+
+
+def test_second_follow_up_leads_to_the_first_until_that_is_discarded(app_and_letter):
+    app, issued = app_and_letter
+    staff, path = client_of(app, issued.scenario.staff), f"/issues/{issued.letter.id}/follow-up"
+    draft = start_follow_up(issued)
+    with pytest.raises(Conflict, match="already in progress"):
+        start_follow_up(issued)
+    assert staff.get(path).location == f"/campaigns/{draft.campaign_id}/status"
+    db.run(signoffs.abandon_letter, issued.scenario.staff, letter_id=draft.id)
+    assert staff.get(path).status_code == 200

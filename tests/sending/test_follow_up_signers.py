@@ -1,0 +1,31 @@
+"""An unsent follow-up's Status shows the people who will be asked."""
+
+from datetime import timedelta
+
+import pytest
+
+from portal import db
+from portal.correspondence.escalation.service import start_follow_up_letter
+from portal.letters.issuance import service as issuance
+from portal.signoffs import service as signoffs
+from tests.application.small_app import client_of
+from tests.sending.link_visitor import JANE, YAMADA, Visitor
+
+pytestmark = pytest.mark.integration
+
+
+def test_status_shows_signers_who_have_no_account(app, office):
+    staff, house = office.staff, app.extensions["rensho-house"]
+    view = office.send(rule="1")
+    Visitor(app).sign()
+    db.run(signoffs.close_round, staff, round_id=view.id)
+    digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
+    db.run(signoffs.countersign_letter, staff, round_id=view.id, **digests)
+    issue = db.run(
+        issuance.reserve_issue, staff, letter_id=view.letter_id, house=house, accept_empty_annex=True
+    )
+    issuance.seal_issue(staff, issue_id=issue.id, house=house)
+    today = staff.at.date()
+    db.run(start_follow_up_letter, staff, issue_id=issue.id, deadline=today + timedelta(days=30), today=today)
+    page = client_of(app, staff).get(f"/campaigns/{view.campaign_id}/status").text
+    assert (JANE in page, YAMADA in page, "No signer" in page) == (True, True, False)
