@@ -40,7 +40,8 @@ class AnnexLetters:
         """Give each citation that `cite` wrote in *text* its annex's letter, if that annex is attached."""
         for kind, names in ANNEX_NAMES.items():
             if letter := getattr(self, kind):
-                text = re.sub(rf"[A-Z](?= \({names['en']}\)|（{names['ja']}）)", letter, text)
+                english, japanese = f" ({names['en']})", f"（{names['ja']}）"
+                text = re.sub(f"[A-Z](?={re.escape(english)}|{re.escape(japanese)})", letter, text)
         return text
 
     def find_kind(self, letter: str) -> AnnexKind | None:

@@ -65,6 +65,9 @@ class MarkingTranslations(gettext.NullTranslations):
     def ngettext(self, msgid1: str, msgid2: str, n: int) -> str:
         return self.gettext(msgid1 if n == 1 else msgid2)
 
+    def upgettext(self, _context: str, message: str) -> str:
+        return self.gettext(message)
+
 
 @contextmanager
 def mark_translations() -> Iterator[None]:
