@@ -5,9 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from difflib import SequenceMatcher
 from itertools import chain
-from typing import Final
 
 from sqlalchemy.orm import Session
 
@@ -24,13 +22,11 @@ from portal.signoffs.amendment_rules import RecipientChange
 from portal.signoffs.corrections import recipients
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.corrections.classifier import ChangeCategory, FlaggedChange
+from portal.signoffs.corrections.misspellings import is_similar_spelling
 from portal.signoffs.corrections.pending import find_pending_correction
 from portal.signoffs.dto import RoundView
 from portal.signoffs.rounds.frame import has_changed_addressee, list_changed_exhibits
 from portal.signoffs.rounds.queries import list_letter_rounds
-
-_MIN_TYPO_SIMILARITY: Final = 0.7
-"""The `SequenceMatcher.ratio` from which a replaced word looks like a misspelling of its replacement."""
 
 
 @dataclass(frozen=True)
@@ -59,7 +55,7 @@ class LetterEdit:
         """Whether to offer a correction first. Staff must still confirm each of the findings."""
         return not self.is_material and all(
             finding.carries in {ChangeCategory.marks, ChangeCategory.recipient}
-            or _is_misspelling(finding.before, finding.after)
+            or is_similar_spelling(finding.before, finding.after)
             for finding in self.findings
         )
 
@@ -75,13 +71,6 @@ class LetterEdit:
 
 def _find_names(text: str) -> set[str]:
     return {word for word in re.findall(r"\w+", text) if word[0].isupper()}
-
-
-def _is_misspelling(before: str, after: str) -> bool:
-    """Return True for similar words. One wrong character counts, though it may be half a Japanese word."""
-    if len(before) == len(after) > 1 and sum(map(str.__ne__, before, after)) == 1:
-        return True
-    return SequenceMatcher(None, before.lower(), after.lower()).ratio() >= _MIN_TYPO_SIMILARITY
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Recognize misspellings of the English words that a correction may not otherwise change."""
+"""Recognize misspellings. An edit adds, removes or replaces a character, or swaps two adjacent ones."""
 
 from __future__ import annotations
 
@@ -11,6 +11,16 @@ from typing import Final
 from rapidfuzz.distance import OSA
 
 _CONFUSED_PAIRS: Final = ({"form", "from"}, {"then", "than"})
+
+
+def is_similar_spelling(before: str, after: str) -> bool:
+    """Return True if the words differ by one edit, or by one for every three characters.
+
+    One wrong character may be half a Japanese word, but it cannot be the whole word. Every pair that
+    `is_misspelling` accepts is similar.
+    """
+    length = max(len(before), len(after))
+    return length > 1 and OSA.distance(before.lower(), after.lower()) <= max(1, length // 3)
 
 
 def is_misspelling(written: str, intended: str) -> bool:
