@@ -27,21 +27,24 @@ from portal.campaigns.service import STAGE_LABELS
 from portal.campaigns.sharing import is_hidden, is_withheld
 from portal.core.actor import Actor
 from portal.core.errors import NotFound, ValidationError
+from portal.core.i18n.default_reasons import translate_default_reason
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.members import names as member_names
 from portal.members import service as members
 from portal.web.access import route
-from portal.web.context import current_actor
+from portal.web.context import current_actor, current_language
 from portal.web.responses import flash_and_redirect, flash_message
 
 bp = Blueprint("campaigns", __name__)
 
 
 @bp.app_template_filter("shared_in")
-def _filter_shared(value: object, campaign_id: str) -> object:
-    """Return what staff wrote, or "" if it is hidden from the reader."""
-    return "" if not value or db.read(is_withheld, current_actor(), campaign_id, value) else value
+def _filter_shared(text: str | None, campaign_id: str) -> str:
+    """Return what staff wrote, or "" if it is hidden from the reader. A default reason is translated."""
+    if not text or db.read(is_withheld, current_actor(), campaign_id, text):
+        return ""
+    return translate_default_reason(text, current_language())
 
 
 @bp.app_template_global("is_hidden_from_members")

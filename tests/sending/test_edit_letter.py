@@ -10,6 +10,7 @@ from zipfile import ZipFile
 
 import lxml.html
 import pytest
+import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
@@ -213,6 +214,54 @@ def test_edit_of_approved_letter_is_saved_and_leads_to_reopening(site):  # noqa:
         page.request.full_path, data=dict(form.form_values()), follow_redirects=True
     )
     assert "Propose correction" in back.text
+
+
+@pytest.mark.parametrize("is_closed", [pytest.param(False, marks=pytest.mark.variation), True])
+def test_common_typos_lead_to_the_correction_page(site, is_closed):  # noqa: F811
+    sentence = (
+        "Authors {} artists hear {} us that {} office {} reply {} days, {} delay, in {}. "
+        "A note {} you is better {} silence, so send your {} today and {} call."
+    )
+    written = sentence.format(
+        *["adn", "fom", "teh", "shoud", "whithin", "withuot", "Febuary", "form", "then", "from", "than"]
+    )
+    intended = sentence.format(
+        *["and", "from", "the", "should", "within", "without", "February", "from", "than", "form", "then"]
+    )
+    site.scenario.edit("Please keep", f"{written} Please keep")
+    vote = Vote(site, rule="unanimity", pause_at_deadline=True)
+    vote.sign(0)
+    vote.sign(1)
+    if is_closed:
+        site.post(vote.staff, f"{vote.path}/close", page=vote.path)
+    page = vote.edit(written, intended)
+    if is_closed:
+        (form,) = lxml.html.fromstring(page.text).xpath("//form[.//*[@name='deadline']]")
+        data = dict(form.form_values())
+        page = site.client(vote.staff).post(page.request.full_path, data=data, follow_redirects=True)
+    assert page.request.path == f"{vote.draft}/edited"
+    assert "2 signatures will be kept" in page.text
+    vote.submit()
+    assert "2 of 2 signed" in vote.get()
+
+
+@pytest.mark.parametrize(
+    ("reason", "expected"),
+    [
+        ("Typos corrected.", "誤字を修正しました。"),
+        pytest.param("Typos corrected. Sorry.", "Typos corrected. Sorry.", marks=pytest.mark.variation),
+    ],
+)
+def test_default_reason_is_in_each_readers_language(vote, reason, expected):
+    vote.sign(0)
+    assert "Typos corrected.</textarea>" in vote.edit("feees", "fees").text
+    db.run(lambda session, _act: session.execute(sa.text("UPDATE person SET language = 'ja'")), vote.staff)
+    vote.submit(reason=reason)
+    address = vote.office.column("SELECT recipient FROM message WHERE template = 'signoffs/corrected'")[0]
+    assert any(expected in text for text in read_mail(address))
+    revision = f"/revisions/{vote.round.revision_id}"
+    for path in (vote.path, revision, f"{revision}/changes/{vote.round.opened_revision_id}"):
+        assert expected in vote.get(path)
 
 
 def test_correction_needs_colleague_even_if_proposer_passes_confirmation(vote):

@@ -16,6 +16,7 @@ from portal.campaigns import service as campaigns
 from portal.campaigns.sharing import is_withheld
 from portal.core.actor import Actor
 from portal.core.errors import ValidationError
+from portal.core.i18n.default_reasons import translate_default_reason
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
@@ -160,7 +161,7 @@ def _list_revision_notes(act: Actor, old: RevisionView, new: RevisionView) -> tu
         revision for revision in reversed(letter.revisions) if old.number < revision.number <= new.number
     ]
     return tuple(
-        (revision.number, revision.note)
+        (revision.number, translate_default_reason(revision.note, current_language()))
         for revision in revisions
         if not db.read(is_withheld, act, letter.campaign_id, revision.note)
     )

@@ -32,6 +32,7 @@ from typing import Any, Final
 import jinja2
 
 from portal.core.i18n.dates import DateStyle, format_day, format_instant, to_local_time
+from portal.core.i18n.default_reasons import translate_default_reason
 from portal.core.i18n.messages import get_localized_text, msg, msg_plural
 from portal.core.i18n.salutations import build_salutation, join_names
 from portal.core.paths import TEMPLATES_DIR
@@ -137,7 +138,8 @@ class _TemplateHelpers:
         return self._add(Facts(non_empty, self.colon)) if non_empty else ""
 
     def quote(self, text: str | None) -> str:
-        return self._add(Quotation(tuple(text.strip().splitlines()))) if text and text.strip() else ""
+        lines = translate_default_reason((text or "").strip(), self.language).splitlines()
+        return self._add(Quotation(tuple(lines))) if lines else ""
 
     def show_code(self, value: str) -> str:
         return self._add(Code(value))

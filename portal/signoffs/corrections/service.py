@@ -21,6 +21,7 @@ from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, Forbidden, StaleDataError, ValidationError
+from portal.core.i18n.default_reasons import TIME_FOR_OBJECTIONS
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import POLICY, Permission
@@ -296,7 +297,7 @@ def _confirm(
                 msg("The objection period would end after the deadline. Extend the deadline first.")
             )
         require_permission(act, Permission.round_change)
-        reason = msg("To allow time for objections to a correction.").render(act.language)
+        reason = TIME_FOR_OBJECTIONS.render(act.language)
         store_extension(session, act, session.get_one(Round, view.id), until, reason, person_id=act.person_id)
     _apply_correction(session, act, view, correction, until, authority)
 

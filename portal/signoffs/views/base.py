@@ -15,6 +15,7 @@ from portal.campaigns.sharing import is_withheld
 from portal.core.actor import Actor
 from portal.core.assurance import ASSURANCE_LABELS
 from portal.core.errors import FieldError
+from portal.core.i18n.default_reasons import translate_default_reason
 from portal.core.i18n.messages import LazyMessage
 from portal.core.list_annex import build_list_annex_text
 from portal.core.permissions import Permission
@@ -83,7 +84,8 @@ def _hide_withheld_reason(
     session: Session, act: Actor, round_id: str, change: DeadlineExtension
 ) -> DeadlineExtension:
     campaign_id = build_round_view(session, get_round_row(session, round_id)).campaign_id
-    return replace(change, reason="") if is_withheld(session, act, campaign_id, change.reason) else change
+    reason = "" if is_withheld(session, act, campaign_id, change.reason) else change.reason
+    return replace(change, reason=translate_default_reason(reason, act.language))
 
 
 @bp.app_template_global()

@@ -16,6 +16,7 @@ from portal import db
 from portal.core.actor import Actor, step_up_binding
 from portal.core.assurance import Assurance
 from portal.core.errors import FieldError, NotFound, PortalError, ValidationError
+from portal.core.i18n.default_reasons import RECIPIENT_CHANGED, TYPOS_CORRECTED, translate_default_reason
 from portal.core.i18n.messages import msg
 from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
@@ -164,7 +165,7 @@ def edited(letter_id: str) -> ResponseReturnValue:
     is_requested = request.method == "POST" or request.args.get("as") == "correction"
     if act.may(Permission.round_open) and not (is_requested or edit.looks_like_typo):
         return redirect(url_for("sending.review", letter_id=letter_id), 303)
-    reason = msg("The recipient’s details were changed.") if edit.recipient else msg("Typos corrected.")
+    reason = RECIPIENT_CHANGED if edit.recipient else TYPOS_CORRECTED
     form = _EditForm(reason=reason.render(current_language()))
     can_confirm = not needs_colleague(edit.round, Permission.correction_confirm)
     if form.validate_on_submit():
@@ -334,6 +335,7 @@ def _render_pending_correction(round_id: str, form: ConfirmCorrectionForm) -> Re
     page = render_template(
         "signoffs/correction.html",
         correction=pending,
+        reason=pending and translate_default_reason(pending.reason, current_language()),
         form=form,
         problems=form.problems,
         mine=pending is not None and is_same_person(act, pending.proposed_by, pending.proposed_by_name),
