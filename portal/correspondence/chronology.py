@@ -108,18 +108,25 @@ def iter_letter_events(letter: IssueCorrespondence) -> Iterator[CaseEvent]:
     if issue.sealed_at:
         yield event(issue.sealed_at, "issued", msg("%(reference)s issued", reference=reference))
     for delivery in (*letter.deliveries, *letter.voided_deliveries):
+        name = (
+            msg("Further email about %(reference)s", reference=reference)
+            if delivery.is_further
+            else reference
+        )
         steps = (
-            (delivery.dispatched_at, "sent", msg("%(reference)s sent", reference=reference), delivery.slip),
+            (delivery.dispatched_at, "sent", msg("%(reference)s sent", reference=name), delivery.slip),
             (
                 delivery.confirmed_at,
                 "delivered",
-                msg("%(reference)s delivered", reference=reference),
+                msg("%(reference)s delivered", reference=name),
                 delivery.proof,
             ),
             (
                 delivery.failed_at,
                 "failed",
-                msg("Delivery of %(reference)s failed", reference=reference),
+                msg("%(email)s was not delivered", email=name)
+                if delivery.is_further
+                else msg("Delivery of %(reference)s failed", reference=reference),
                 None,
             ),
         )
@@ -128,6 +135,7 @@ def iter_letter_events(letter: IssueCorrespondence) -> Iterator[CaseEvent]:
             CHANNEL_LABELS[delivery.channel],
             delivery.to_text,
             edition if delivery.subject else None,  # Only staff know it, and only for the portal's emails.
+            *(file.name for file in delivery.exhibit_files),
             delivery.tracking,
             FAILURE_REASONS.get(delivery.note or "", delivery.note),
         )

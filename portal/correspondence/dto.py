@@ -46,6 +46,7 @@ class DeliveryView:
 
     ``slip`` is the proof of dispatch, and ``proof`` is the proof of arrival. ``subject`` and ``cover_note``
     are those of an email that the portal sent, and None for members. Nor do they get its ``exhibit_files``.
+    ``is_further`` marks an email in which staff wrote again about a letter that had been sent.
     """
 
     id: str
@@ -69,6 +70,7 @@ class DeliveryView:
     is_public_edition: bool = False
     is_outcome_unknown: bool = False
     exhibit_files: tuple[Attachment, ...] = ()
+    is_further: bool = False
 
 
 def list_failures(deliveries: Sequence[DeliveryView]) -> tuple[DeliveryView, ...]:
@@ -197,6 +199,7 @@ def build_delivery_view(act: Actor, row: Delivery, sight: MemberAccess = MemberA
         act.is_staff and bool(row.is_public_edition),
         row.is_outcome_unknown,
         tuple(Attachment(**file) for file in row.exhibit_files or () if act.is_staff),
+        bool(row.is_further),
     )
 
 

@@ -7,6 +7,7 @@ from typing import Any
 from flask_babel import lazy_gettext as _l
 from flask_wtf.file import FileField, MultipleFileField
 from wtforms import (
+    BooleanField,
     DateField,
     DateTimeLocalField,
     Field,
@@ -44,6 +45,7 @@ class LetterEmailForm(Form):
     exhibits = SelectMultipleField(
         _l("Also attach"), coerce=int, validate_choice=False, option_widget=CheckboxInput()
     )
+    again = BooleanField(_l("Send again"))
     seen = HiddenField()
     """The `portal.correspondence.letter_email.EmailDraft.version` that the page showed."""
     default_note = HiddenField()

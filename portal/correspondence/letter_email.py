@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, date, datetime
+from functools import partial
 from math import ceil
 from typing import Any, Final
 
@@ -142,6 +143,10 @@ class EmailDraft:
     earlier: tuple[DeliveryView, ...]
     is_rehearsal: bool
     has_mail_server: bool
+    sent_issue_ids: frozenset[str]
+    """The letters and supplements of the case that have gone to their recipient, in any way."""
+    is_further: bool
+    """Whether staff are writing again about a letter that has been sent."""
 
     @property
     def unknown_outcomes(self) -> tuple[DeliveryView, ...]:
@@ -156,60 +161,107 @@ class EmailDraft:
 
 
 def build_draft(
-    session: Session, act: Actor, *, issue_id: str, house: Installation, edition: EditionKind | None = None
+    session: Session,
+    act: Actor,
+    *,
+    issue_id: str,
+    house: Installation,
+    edition: EditionKind | None = None,
+    again: bool = False,
 ) -> EmailDraft:
     """Return the default emails for a letter. Raise `Conflict` unless the letter is in force.
 
     Without *edition*, each To address keeps its own. A new one gets the public edition if any To address of
     the case did, because that recipient may publish what it gets. A statement has no other edition.
+    With *again*, a letter that has been sent gets the subject and note of a request for a reply.
     """
     require_permission(act, Permission.delivery_record)
     issue = get_correspondence_issue(session, act, issue_id=issue_id, for_delivery=True)
     letters.require_in_force(issue)
     edition = EditionKind.public if issue.is_statement else edition
     record = issue.editions[0].projection
+    language, settings = _get_language(record), house.current().settings
+    in_case = [one.id for one in letters.list_campaign_issues(session, issue.campaign_id)]
     rows = session.scalars(
         sa.select(Delivery)
-        .where(Delivery.issue_id == issue_id, Delivery.void_reason.is_(None))
+        .where(Delivery.issue_id.in_(in_case), Delivery.void_reason.is_(None))
         .order_by(Delivery.id)
-    )
+    ).all()
+    unsent = {DeliveryState.prepared, *_get_repeatable_states(has_mail_server=settings.mail != "inbox")}
+    sent = [row for row in rows if row.state not in unsent and not row.is_copy]
+    channels = {row.channel for row in sent if row.issue_id == issue_id}
+    is_further = again and bool(channels)
     subject = msg(
         "%(subject)s (%(reference)s)",
         subject=multilingual_message(record["subject"]),
         reference=issue.reference,
     )
-    language, settings = _get_language(record), house.current().settings
+    if is_further:
+        subject = msg("Further to our letter: %(subject)s", subject=subject)
     addresses = load_earlier_addresses(session, issue)
-    is_public = addresses.is_public_case and not addresses.confidential
+    # An upload records no edition, and may have been a public filing.
+    was_uploaded = is_further and DeliveryChannel.web_form in channels
+    is_public = (addresses.is_public_case or was_uploaded) and not addresses.confidential
     default = EditionKind.public if is_public else EditionKind.addressee
     limit = get_attachment_limit(uses_graph=settings.uses_graph)
+    build_email = partial(
+        _build_edition_email,
+        session,
+        act,
+        issue,
+        size_limit=limit,
+        is_sent=bool(channels),
+        is_further=is_further,
+    )
     return EmailDraft(
         issue=issue,
         language=language,
         subject=headers.shorten_subject(subject.render(language)),
-        main=_build_edition_email(session, act, issue, edition or default, limit, is_copy=False),
-        copy=_build_edition_email(session, act, issue, EditionKind.public, limit, is_copy=True),
+        main=build_email(edition or default, is_copy=False),
+        copy=build_email(EditionKind.public, is_copy=True),
         addresses=addresses,
         is_restricted=edition is None and addresses.is_public_case and not is_public,
-        earlier=tuple(build_delivery_view(act, row) for row in rows),
+        earlier=tuple(build_delivery_view(act, row) for row in rows if row.issue_id == issue_id),
         is_rehearsal=record["rehearsal"] or settings.rehearsal,
         has_mail_server=settings.mail != "inbox",
+        sent_issue_ids=frozenset(row.issue_id for row in sent),
+        is_further=is_further,
     )
 
 
-def propose_email(draft: EmailDraft, *, again: bool = False) -> dict[str, Any]:
+def _get_repeatable_states(*, has_mail_server: bool) -> set[DeliveryState]:
+    return {DeliveryState.failed, *([DeliveryState.test_inbox] if has_mail_server else [])}
+
+
+def propose_email(draft: EmailDraft) -> dict[str, Any]:
     """Return the defaults for the fields of `LetterEmail`, except ``edition``.
 
     Every enclosure is attached, even if it does not fit, so that none is left out unnoticed.
-    After a failure, start from that email, so that only the address needs correcting. With *again*, include
-    the addresses that already have the letter.
+    After a failure, start from that email, so that only the address needs correcting. A further email goes
+    to the addresses that already have the letter, with only those of its enclosures that were not emailed.
     """
-    unsent = [one for one in (*list_failures(draft.earlier), *draft.unknown_outcomes) if one.subject]
+    unsent = [
+        one
+        for one in (*list_failures(draft.earlier), *draft.unknown_outcomes)
+        if one.subject and (one.is_further or not draft.is_further)
+    ]
+    again = draft.is_further or any(one.is_further for one in unsent)
     to = [one.to_text for one in unsent if not one.is_copy] if unsent else draft.addresses.to
     cc = [one.to_text for one in unsent if one.is_copy] if unsent else draft.addresses.cc
     # The recipient edition's note may name companies that the public edition omits.
     notes = {(one.is_copy, one.is_public_edition): one.cover_note for one in unsent}
     digests = {file.digest for one in unsent for file in one.exhibit_files}
+    emailed = {
+        file.digest
+        for one in draft.earlier
+        if again and not (one.is_copy or one.failed_at)
+        for file in one.exhibit_files
+    }
+    enclosures = {
+        file.exhibit.sha256
+        for file in draft.main.exhibit_pdfs
+        if file.is_printed and file.exhibit.is_enclosure
+    }
     return {
         "to": [address for address in to if again or not _was_sent(draft, address)],
         "cc": [address for address in cc if again or not _was_sent(draft, address)],
@@ -219,7 +271,7 @@ def propose_email(draft: EmailDraft, *, again: bool = False) -> dict[str, Any]:
         "exhibits": [
             file.exhibit.number
             for file in draft.main.exhibit_pdfs
-            if (file.exhibit.sha256 in digests if unsent else file.exhibit.is_enclosure)
+            if file.exhibit.sha256 in (digests if unsent else enclosures - emailed)
         ],
     }
 
@@ -230,7 +282,15 @@ def _get_language(record: Mapping[str, Any]) -> str:
 
 
 def _build_edition_email(
-    session: Session, act: Actor, issue: IssueView, edition: EditionKind, size_limit: int, *, is_copy: bool
+    session: Session,
+    act: Actor,
+    issue: IssueView,
+    edition: EditionKind,
+    *,
+    size_limit: int,
+    is_copy: bool,
+    is_sent: bool,
+    is_further: bool,
 ) -> EditionEmail:
     addenda = letters.get_addenda(session, act, issue_id=issue.id, name=edition)
     supplements = [
@@ -239,10 +299,10 @@ def _build_edition_email(
         if supplement.reference in addenda.active_supplements
     ]
     enclosures = tuple(_build_enclosure(one, edition) for one in (issue, *supplements))
-    files = list_edition_files(session, issue, _get_edition(issue, edition))
+    files = list_edition_files(session, issue, _get_edition(issue, edition), with_later=is_sent)
     return EditionEmail(
         edition=edition,
-        note=_build_cover_note(issue.editions[0].projection, addenda, enclosures, is_copy=is_copy),
+        note=_build_cover_note(issue, addenda, enclosures, is_copy=is_copy, is_further=is_further),
         enclosures=enclosures,
         exhibit_pdfs=tuple(file for file in files if file.exhibit.is_pdf),
         size_limit=size_limit,
@@ -260,8 +320,14 @@ def _build_enclosure(issue: IssueView, kind: EditionKind) -> Enclosure:
 
 
 def _build_cover_note(
-    record: Mapping[str, Any], addenda: LetterAddenda, enclosures: Sequence[Enclosure], *, is_copy: bool
+    issue: IssueView,
+    addenda: LetterAddenda,
+    enclosures: Sequence[Enclosure],
+    *,
+    is_copy: bool,
+    is_further: bool,
 ) -> str:
+    record = issue.editions[0].projection
     language = _get_language(record)
     company, person = (
         get_localized_text(record["addressee"].get(key), language) for key in ("names", "person")
@@ -276,8 +342,16 @@ def _build_cover_note(
     )
     paragraphs = [
         None if is_copy else next(salutations, build_salutation(company, person)),
-        # A finished PDF prints its own date and number, which may differ from the record's.
         msg(
+            "We write further to the letter “%(subject)s” (%(reference)s) from %(association)s. It is "
+            "attached again for your convenience.",
+            subject=multilingual_message(record["subject"]),
+            association=_drop_full_stop(record["association"]["names"], language),
+            reference=record["reference"],
+        )
+        if is_further
+        # A finished PDF prints its own date and number, which may differ from the record's.
+        else msg(
             "Please find attached the letter “%(subject)s” from %(association)s. Its verification "
             "number is %(reference)s.",
             subject=multilingual_message(record["subject"]),
@@ -293,6 +367,9 @@ def _build_cover_note(
             day=format_date(letter, day, language) if is_american(letter) else lazy_date(day),
             reference=record["reference"],
         ),
+        msg("We would be grateful for your reply.")
+        if is_further and not (is_copy or issue.is_statement)
+        else None,
         msg(
             "The letter is addressed to %(name)s.",
             name=_drop_full_stop(record["addressee"]["names"], language),
@@ -330,17 +407,17 @@ def send_letter(
 
     *seen* is the `EmailDraft.version` that the user reviewed. Raise `Conflict` if that is out of date, or if
     the letter is not in force, is too large, or has been emailed to one of the addresses without failing.
-    *again* allows the last of these.
+    *again* allows the last of these, as a further email. With *seen*, `ValidationError` asks for it.
     An email whose outcome is unknown is repeated only with *seen*, which shows that a person decided to.
     Raise `ValidationError` for exhibits that the edition cannot enclose or that do not fit.
 
     An email with the public edition gets the default subject if the given one may mention a secret, and the
-    actor must keep any such passage in its note.
+    actor must keep any such passage in its note, or in an enclosure that the letter does not print.
     """
     require_permission(act, Permission.delivery_record)
     require_no_hold(session)
     campaigns.lock_campaign(session, letters.get_issue(session, act, issue_id).campaign_id)
-    draft = build_draft(session, act, issue_id=issue_id, house=house, edition=email.edition)
+    draft = build_draft(session, act, issue_id=issue_id, house=house, edition=email.edition, again=again)
     if seen not in {None, draft.version}:
         raise Conflict(
             msg(
@@ -349,7 +426,7 @@ def send_letter(
             )
         )
     given = {name: value for name, value in vars(email).items() if value is not None}
-    values = propose_email(draft, again=again) | ({} if email.to is None else {"cc": ()}) | given
+    values = propose_email(draft) | ({} if email.to is None else {"cc": ()}) | given
     to, cc = _validate_recipients(draft, values["to"], values["cc"])
     if not again:
         _require_unsent(draft, [*to, *cc], is_reviewed=seen is not None)
@@ -381,6 +458,11 @@ def send_letter(
             emails.append(_OutgoingEmail(addresses, subjects[content.edition], note, content, files, is_copy))
             if content.edition is EditionKind.public:
                 public_notes[note_field] = _get_typed_lines(note, content.note)
+                public_notes["enclosure"] = "\n".join(
+                    f"{file.name}\n{file.exhibit.file_text or ''}"
+                    for file in content.exhibit_pdfs
+                    if file.exhibit.number in values["exhibits"] and not file.is_printed
+                )
     sharing.require_kept(session, act, draft.issue.campaign_id, public_notes, is_public=True)
     rows = [row for outgoing in emails for row in _queue_email(session, act, draft, outgoing)]
     for row in rows:
@@ -427,7 +509,7 @@ def _select_exhibit_files(content: EditionEmail, numbers: Collection[int]) -> li
 
 
 def _was_sent(draft: EmailDraft, address: str, *, is_reviewed: bool = True) -> bool:
-    repeatable = {DeliveryState.failed, *([DeliveryState.test_inbox] if draft.has_mail_server else [])}
+    repeatable = _get_repeatable_states(has_mail_server=draft.has_mail_server)
     return address_key(address) in {
         address_key(delivery.to_text)
         for delivery in draft.earlier
@@ -439,10 +521,17 @@ def _was_sent(draft: EmailDraft, address: str, *, is_reviewed: bool = True) -> b
 
 def _require_unsent(draft: EmailDraft, addresses: Sequence[str], *, is_reviewed: bool) -> None:
     if repeated := [address for address in addresses if _was_sent(draft, address, is_reviewed=is_reviewed)]:
+        if is_reviewed:
+            message = msg(
+                "This letter has already been emailed to %(addresses)s. Tick “Send again” to send this "
+                "email too.",
+                addresses=", ".join(repeated),
+            )
+            raise ValidationError([FieldError("again", message)])
         raise Conflict(
             msg(
-                "Nothing was sent, because this letter has already been emailed to %(addresses)s. If it did "
-                "not arrive, first record that delivery as failed.",
+                "Nothing was sent, because this letter has already been emailed to %(addresses)s. To send a "
+                "further email, set “again” to true.",
                 addresses=", ".join(repeated),
             )
         )
@@ -500,6 +589,7 @@ def _queue_email(session: Session, act: Actor, draft: EmailDraft, email: _Outgoi
                 subject=email.subject,
                 is_public_edition=email.content.edition is EditionKind.public,
                 cover_note=email.note,
+                is_further=draft.is_further and enclosure.issue_id in draft.sent_issue_ids,
                 # The other rows are the letter's supplements'.
                 exhibit_files=exhibit_files if enclosure.issue_id == draft.issue.id else None,
             )

@@ -133,6 +133,9 @@ class Delivery(Base):
     exhibit_files: Mapped[Any] = mapped_column(
         Json, nullable=True, comment="name and digest of each exhibit's file that the portal's email attached"
     )
+    is_further: Mapped[bool | None] = mapped_column(
+        comment="true if staff wrote again about a letter that had been sent"
+    )
     void_reason: Mapped[str | None] = _map_void_reason(id)  # noqa: A003 - the column
 
     @property

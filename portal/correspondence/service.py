@@ -69,6 +69,7 @@ from portal.drafting.tracked_requests import mark_demands
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.letters.register.queries import get_issue_row
+from portal.notifications import outbox
 
 __all__ = [
     "Assessment",
@@ -221,6 +222,9 @@ def _to_response_view(session: Session, act: Actor, row: Response, access: Membe
 
 def _to_delivery_view(session: Session, act: Actor, row: Delivery, access: MemberAccess) -> DeliveryView:
     view = build_delivery_view(act, row, access)
+    if act.is_staff and row.state is DeliveryState.queued:  # The mail server may have deferred it.
+        statuses = outbox.get_message_statuses(session, keys=[row.message_key or ""])
+        return replace(view, note=next((status.error for status in statuses.values()), None))
     if _is_withheld(session, act, row):
         return replace(view, to_text="", tracking=None, slip=None, proof=None)
     return view

@@ -17,6 +17,7 @@ from portal.core.errors import ValidationError
 from portal.correspondence import email_outcomes, letter_email, service
 from portal.correspondence.dto import build_delivery_view
 from portal.correspondence.edition_files import list_edition_files
+from portal.correspondence.escalation import case_file
 from portal.correspondence.letter_email import LetterEmail
 from portal.correspondence.models import Delivery
 from portal.evidence import offers
@@ -231,6 +232,58 @@ def test_exhibit_that_the_edition_cannot_enclose_is_rejected(office, monkeypatch
         office.send("Survey", "Figures")
     assert "Select fewer" in str(error.value.problems[0].sentence)
     assert office.send()[0].exhibit_files == ()
+
+
+def add_enclosure(office, text):
+    data = b"%PDF-1.4 added after issue"
+    return db.run(
+        evidence.add_exhibit,
+        office.staff,
+        campaign_id=office.issued.letter.campaign_id,
+        title={"en": "Addendum"},
+        captured_at=None,
+        data=data,
+        file_name="addendum.pdf",
+        files=office.issued.installation.files,
+        enclosure=EnclosedPdf(data, text),
+    )
+
+
+def test_further_email_ticks_forgotten_enclosure_and_offers_one_added_after_issue(office, monkeypatch):
+    later = add_enclosure(office, "More figures.")
+    assert str(later.number) not in office.open("/send").xpath("//input[@name='exhibits']/@value")
+    office.send("Survey")
+    (form,) = office.open("/send?again=1").xpath("//main//form")
+    ticked = form.xpath(".//input[@name='exhibits'][@checked]/@value")
+    assert ticked == [str(office.exhibits["Figures"].number)]
+    data = {**dict(form.form_values()), "exhibits": [*ticked, later.number]}
+    assert office.client.post(f"{office.path}/send?again=1", data=data).status_code == 303
+    db.run(evidence.remove_exhibit, office.staff, exhibit_id=later.id)
+    monkeypatch.setattr(case_file.bundle_tasks, "collect_bundle_files", lambda *_args, **_kwargs: [{}])
+    bundle = db.read(
+        case_file._collect_files,
+        office.staff,
+        campaign_id=office.issued.letter.campaign_id,
+        house=office.issued.installation,
+    )
+    enclosed = [fetch() for path, fetch in bundle.items() if "/further-enclosures/" in path]
+    assert enclosed == [FILES["Figures"], b"%PDF-1.4 added after issue"]
+
+
+@pytest.mark.variation
+def test_later_enclosure_does_not_disclose_a_company_that_the_public_edition_omits(office):
+    named, public = (
+        {one["names"]["en"] for one in view.projection["signatories"]["named"]}
+        for view in office.issued.letter.editions
+    )
+    later = add_enclosure(office, f"{min(named - public)} has signed.")
+    office.send()
+    (form,) = office.open("/send?again=1").xpath("//main//form")
+    data = {**dict(form.form_values()), "cc": CC, "exhibits": [later.number]}
+    assert office.client.post(f"{office.path}/send?again=1", data=data).status_code == 422
+    office.execute(sa.delete(HiddenText))
+    asked = office.client.post(f"{office.path}/send?again=1", data=data)
+    assert (asked.status_code, "has signed." in asked.text) == (422, True)
 
 
 def test_edition_files_are_those_printed_whole_and_not_narrowed_since(office):

@@ -391,6 +391,7 @@ def test_addresses_in_to_keep_their_different_editions(office):
         data=office.open_form(f"{office.path}?edition=public") | {"to": docket},
     )
     assert f"the recipient edition goes only to {TO}." in office.read(office.path)
+    assert f"For any address other than {TO}:" in office.read(office.path)
     sent = office.send(TO, docket, new, again=True)
     assert describe(sent) == [(TO, False, False), (docket, False, True), (new, False, True)]
     assert ["do not publish" in one.cover_note for one in sent] == [True, False, False]
@@ -402,6 +403,62 @@ def test_addresses_in_to_keep_their_different_editions(office):
     assert describe(sent) == [(docket, False, False)]
     sent = office.issued.run(letter_email.send_letter, email=LetterEmail(), house=office.house, again=True)
     assert {one.to_text for one in sent} == {TO, docket, new}
+
+
+@pytest.mark.both_databases
+def test_further_email_asks_for_a_reply_and_leaves_the_first_delivery(office):
+    again, case = f"{office.path}?again=1", f"/campaigns/{office.letter.campaign_id}"
+    first_subject = office.open_form()["subject"]
+    assert office.open_form(again)["subject"] == first_subject
+    office.send(cc=[CC])
+    office.work()
+    before = office.correspondence()
+    assert again in office.client.get(f"{case}/next").text
+    form = office.open_form(again)
+    assert (form["to"], form["cc"], form["subject"]) == (TO, CC, f"Further to our letter: {first_subject}")
+    assert ["your reply" in form[name] for name in ("note", "copy_note")] == [True, False]
+    assert office.client.post(again, data=form).status_code == 303
+    office.work()
+    after = office.correspondence()
+    assert (after.deliveries[:2], after.demands) == (before.deliveries, before.demands)
+    assert describe(after.deliveries[2:]) == describe(before.deliveries)
+    assert [one.is_further for one in after.deliveries] == [False, False, True, True]
+    assert office.received()[-1]["Subject"] == form["subject"]
+    assert (
+        office.read(f"{case}/correspondence").count(f"Further email about {office.letter.reference} sent")
+        == 2
+    )
+
+
+@pytest.mark.variation
+def test_repeated_address_needs_one_confirmation_and_failed_further_email_can_be_retried(office):
+    office.send()
+    office.work()
+    with pytest.raises(Conflict, match="set “again”"):
+        office.send()
+    form = office.open_form() | {"to": TO, "note": "Please reply."}
+    asked = office.client.post(office.path, data=form)
+    assert (asked.status_code, 'name="again"' in asked.text, len(office.states())) == (422, True, 1)
+    office.relay.replies[f"RCPT TO:<{TO}>"] = "550 5.2.2 mailbox full"
+    assert office.client.post(office.path, data=form | {"again": "y"}).status_code == 303
+    office.work()
+    assert office.correspondence().is_delivered
+    events = office.read(f"/campaigns/{office.letter.campaign_id}/correspondence")
+    assert f"Further email about {office.letter.reference} was not delivered" in events
+    for path in (office.path, f"{office.path}?again=1"):
+        retry = office.open_form(path)
+        assert (retry["to"], retry["note"].strip()) == (TO, "Please reply.")
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("channel", ["post", "web_form"])
+def test_further_email_follows_a_letter_that_was_sent_another_way(office, channel):
+    path = f"/issues/{office.letter.id}/deliveries/new"
+    office.client.post(path, data=office.open_form(path) | {"channel": channel})
+    supplement = office.issued.issue_supplement(3)
+    (email,) = office.send(again=True)
+    assert (email.is_further, email.is_public_edition) == (True, channel == "web_form")
+    assert not any(one.is_further for one in office.correspondence(issue_id=supplement.id).deliveries)
 
 
 def test_unsealed_letter_cannot_be_sent(scenario):
@@ -447,6 +504,8 @@ def test_delivery_stays_queued_until_accepted_and_fails_without_its_file_or_mess
     (delivery,) = office.send()
     office.work()
     assert office.states() == ["queued"]
+    for path in (office.status, f"/deliveries/{delivery.id}"):
+        assert re.search("Reason for delay.*greylisted", office.read(path))
     with pytest.raises(Conflict, match="records the outcome"):
         db.run(
             service.dispatch_delivery, office.staff, delivery_id=delivery.id, at=office.staff.at, tracking="1"

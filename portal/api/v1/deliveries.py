@@ -92,7 +92,13 @@ class OutgoingLetter(RequestModel):
             "email gets those of its edition."
         ),
     ] = None
-    again: Annotated[bool, Field(description="Also send to addresses that already have the letter.")] = False
+    again: Annotated[
+        bool,
+        Field(
+            description="Send a further email, also to addresses that have the letter. By default, it asks "
+            "for a reply and attaches the letter's enclosures that have not been emailed."
+        ),
+    ] = False
 
 
 class ManualDelivery(Preparing):
@@ -152,7 +158,7 @@ class Delivery(ResponseModel):
     """One dispatch of a letter by one channel.
 
     For an email that the portal sent, `to_text` is one address, `tracking` is the Message-ID, and `note` is
-    the reason for a failure. If such an email is `prepared`, it may or may not have been sent.
+    the reason for a failure or delay. If such an email is `prepared`, it may or may not have been sent.
     """
 
     id: str
@@ -170,6 +176,7 @@ class Delivery(ResponseModel):
     failed_at: datetime | None
     is_copy: Annotated[bool, Field(description="True for a Cc address.")] = False
     is_public_edition: Annotated[bool, Field(description="True if the portal emailed that edition.")] = False
+    is_further: Annotated[bool, Field(description="True for a further email about a sent letter.")] = False
     subject: str | None = None
     cover_note: str | None = None
     void_reason: Annotated[str | None, Field(description="Set if staff voided it. Lists then omit it.")] = (

@@ -114,6 +114,12 @@ def _collect_files(
         paths |= {
             f"{folder}/association/cover-email-{n}.txt": text.encode for n, text in enumerate(emails, 1)
         }
+        paths |= {  # No letter may print these, and staff may have removed the exhibit since.
+            f"{folder}/association/further-enclosures/{file.name}": partial(house.files.get, file.digest)
+            for one in entry.deliveries
+            if one.is_further
+            for file in one.exhibit_files
+        }
         *_, bundle_paths = bundle_tasks.collect_bundle_files(session, act, issue_id=issue.id, house=house)
         paths |= {f"{folder}/{path}": fetch for path, fetch in bundle_paths.items()}
         # The letter's own bundle has only the answers that counted when it was sealed.

@@ -69,11 +69,18 @@ def get_letter_deliveries(issue_id: str) -> service.IssueCorrespondence:
 
 @route(bp, "/issues/<issue_id>/send", Permission.delivery_record, methods=("GET", "POST"))
 def send(issue_id: str) -> ResponseReturnValue:
-    """Show the email as it will arrive, and send it. A POST with ``keep`` only keeps the entries."""
+    """Show the email as it will arrive, and send it. A POST with ``keep`` only keeps the entries.
+
+    With ``again``, the page proposes a further email about a letter that has been sent.
+    """
     act, installation = current_actor(), current_installation().current()
     edition = request.args.get("edition", type=_parse_edition)
-    draft = db.read(letter_email.build_draft, act, issue_id=issue_id, house=installation, edition=edition)
-    key = f"{issue_id}:{len(draft.earlier)}"  # Once the letter is sent, the next email starts afresh.
+    again = "again" in request.args
+    draft = db.read(
+        letter_email.build_draft, act, issue_id=issue_id, house=installation, edition=edition, again=again
+    )
+    # Once the letter is sent, the next email starts afresh.
+    key = f"{issue_id}:{len(draft.earlier)}:{draft.is_further}"
     if "default_note" in request.form and request.form.get("seen") == draft.version:
         store_form(key)
     if request.method == "POST" and "keep" in request.args:
@@ -103,6 +110,7 @@ def send(issue_id: str) -> ResponseReturnValue:
             email=email,
             house=installation,
             seen=form.seen.data,
+            again=draft.is_further or form.again.data,
         ),
     )
     if isinstance(result, FormRedisplay):
@@ -118,7 +126,7 @@ def send(issue_id: str) -> ResponseReturnValue:
         )
         return page, result.status
     message = (
-        msg("The letter is being sent.")
+        (msg("The email is queued.") if draft.is_further else msg("The letter is being sent."))
         if draft.has_mail_server
         else msg("The email will be sent once an email server is set up.")
         if installation.settings.lacks_mail_server
@@ -145,7 +153,7 @@ def _restore_email(key: str, draft: letter_email.EmailDraft) -> dict[str, Any]:
         ticked += [
             number
             for number, file in draft.main.attachable.items()
-            if file.exhibit.is_enclosure and number not in draft.copy.attachable
+            if file.is_printed and file.exhibit.is_enclosure and number not in draft.copy.attachable
         ]
     return {**entries.to_dict(), **notes, "exhibits": ticked}
 
