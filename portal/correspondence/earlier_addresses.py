@@ -34,10 +34,11 @@ class EarlierAddresses:
 def load_earlier_addresses(session: Session, issue: IssueView) -> EarlierAddresses:
     """Return the addresses of the emails with this letter, or another of its case to the same recipient."""
     addressee = issue.editions[0].projection["addressee"]
+    issues = letters.list_campaign_issues(session, issue.campaign_id)
     is_same_recipient = {
         other.id: other.id == issue.id
         or is_same_organization(other.editions[0].projection["addressee"], addressee)
-        for other in letters.list_campaign_issues(session, issue.campaign_id)
+        for other in issues
         if other.editions
     }
     query = sa.select(Delivery).where(
@@ -50,14 +51,18 @@ def load_earlier_addresses(session: Session, issue: IssueView) -> EarlierAddress
     first = {address_key(row.to_text): row for row in reversed(rows)}
     last = {address_key(row.to_text): row for row in rows}
     in_to = {key: row for key, row in last.items() if not (row.is_copy or first[key].is_copy)}
+    # A supplement is not proposed to an address that got only another letter of the case.
+    own_ids = {other.id for other in issues if issue.supplements in {other.reference, other.supplements}}
+    relevant = {address_key(row.to_text) for row in rows if row.issue_id in own_ids or not issue.supplements}
+    proposed = {key: row.to_text for key, row in last.items() if key in relevant and not row.failed_at}
 
     current = campaigns.load_campaign(session, issue.campaign_id).addressee
     stored = current.get("email") if is_same_organization(current, addressee) else None
     used = {address_key(row.to_text) for row in in_case}
     unused = [stored] if stored and address_key(stored) not in used else []
     return EarlierAddresses(
-        to=unused + [row.to_text for row in in_to.values() if not row.failed_at],
-        cc=[row.to_text for key, row in last.items() if key not in in_to and not row.failed_at],
+        to=unused + [address for key, address in proposed.items() if key in in_to],
+        cc=[address for key, address in proposed.items() if key not in in_to],
         copies={key: row.to_text for key, row in first.items() if row.is_copy},
         confidential={
             key: row.to_text

@@ -362,6 +362,15 @@ def test_later_letter_starts_with_the_addresses_that_did_not_fail_unless_it_is_r
     assert get_addresses(office.letter) == ("", "")
 
 
+@pytest.mark.variation
+def test_supplement_is_proposed_only_to_the_addresses_that_got_its_letter(office):
+    office.send(TO, cc=[CC])
+    follow_up = office.issued.issue_follow_up()
+    office.send(TO, "chief@recipient.example", cc=["desk@ministry.example"], issue_id=follow_up.id)
+    form = office.open_form(f"/issues/{office.issued.issue_supplement(3).id}/send")
+    assert (form["to"], form["cc"]) == (TO, CC)
+
+
 def describe(deliveries):
     return [(one.to_text, one.is_copy, one.is_public_edition) for one in deliveries]
 
