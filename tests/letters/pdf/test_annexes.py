@@ -65,6 +65,20 @@ def test_record_decides_the_order_of_annexes_from_layout_15(layout, works_first,
     assert any("is a separate file" in text for text in texts) is (layout >= 15)
 
 
+@pytest.mark.parametrize(
+    ("layout", "captured_at", "expected"),
+    [(15, None, False), (15, "2026-10-01T20:04:05Z", True), (14, None, True)],
+)
+def test_annex_says_captured_only_if_an_exhibit_has_a_capture_time(layout, captured_at, expected):
+    exhibits = [{"number": 1, "title": {"en": "Survey"}, "sha256": DIGEST, "captured_at": captured_at}]
+    blocks = lay_out(
+        layout_exhibits, build_record(), layout=layout, exhibits=exhibits, languages=["en", "ja"]
+    )
+    text = " ".join(block.text for block in blocks if isinstance(block, TextBlock))
+    assert ("captured" in text, "取得" in text) == (expected, expected)
+    assert DIGEST.removeprefix("sha256:") in text
+
+
 def test_exhibit_shows_how_it_was_obtained():
     record = build_record(prompt="a cloud", product_version="Reel 2", work="Cloud Story")
     blocks = [

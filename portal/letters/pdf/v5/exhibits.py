@@ -32,6 +32,10 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
         "en": "The hash values can be used to confirm that the captured files have not been altered.",
         "ja": "ハッシュ値（SHA-256）は、取得したファイルが改変されていないことを確認するための値です。",
     },
+    "plain_intro": {
+        "en": "The hash values can be used to confirm that the files have not been altered.",
+        "ja": "ハッシュ値（SHA-256）は、ファイルが改変されていないことを確認するための値です。",
+    },
     "addressee_only": {
         "en": "Exhibit {number} is provided to the addressee only.",
         "ja": "証拠{number}は、宛先にのみ提供しています。",
@@ -70,8 +74,10 @@ def layout_exhibits(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
     yield OptionalPageBreak() if letter.has_schedule and has_works_first(letter) else PageBreak()
     yield build_annex_heading(letter, "exhibits")
     if any("sha256" in exhibit for exhibit in exhibits):
+        says_captured = letter.layout < 15 or any(exhibit.get("captured_at") for exhibit in exhibits)
+        intro = _LABELS["intro" if says_captured else "plain_intro"]
         for language in letter.label_languages:
-            yield build_small_text(_LABELS["intro"][language], language, size=9, after=2, keep=True)
+            yield build_small_text(intro[language], language, size=9, after=2, keep=True)
     works_by_title = _find_listed_works(exhibits, works, letter.layout)
     for exhibit in exhibits:
         yield from _layout_exhibit(letter, exhibit, works_by_title.get(exhibit.get("work") or "", []))
