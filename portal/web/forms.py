@@ -41,6 +41,7 @@ from portal.web.context import (
 from portal.web.form_errors import collect_form_errors, to_form_errors
 from portal.web.hooks import get_hooks
 from portal.web.kept_files import ChosenFile, keep_files, list_uploads
+from portal.web.parameters import get_upload_name
 
 _Result = TypeVar("_Result")
 
@@ -118,9 +119,20 @@ class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
             return CombinedMultiDict((MultiDict(files), request.form)) if files else request.form or None
 
         def keep_files(self, field: Field) -> list[ChosenFile]:
-            """Keep the files submitted in *field*, which ``ui.file_drop`` is about to show again."""
-            uploads = list_uploads(field.name)
-            return keep_files(field.name, uploads if self.takes_several(field) else uploads[:1])
+            """Keep the files submitted in *field*, which ``ui.file_drop`` is about to show again.
+
+            Files that the field rejected are dropped: those that its errors name, or else all of them.
+            A question about a file belongs on the field that takes the answer, so the file stays.
+            """
+            uploads = list_uploads(field.name)[: None if self.takes_several(field) else 1]
+            form = next(form for form in g.forms if form.meta is self)
+            messages = [*field.errors]
+            messages += [one.sentence for one in form.problems if one.where in (field.name, field.short_name)]
+            if text := " ".join(map(str, messages)):
+                others = [upload for upload in uploads if get_upload_name(upload) not in text]
+                lost_name = g.get("lost_files", {}).get(field.name)
+                uploads = others if others != uploads or (lost_name and lost_name in text) else []
+            return keep_files(field.name, uploads)
 
         def takes_several(self, field: Field) -> bool:
             """Return True if the file field accepts more than one file."""

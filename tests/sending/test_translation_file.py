@@ -169,6 +169,7 @@ def test_french_translation_shares_english_addressee_and_reports_its_own(client)
         (write_letter("en"), "other.txt", "Both files are in English."),
         ("%PDF-1.7", "other.pdf", "A PDF cannot be combined"),
         ("PK\3\4", "other.docx", "damaged"),
+        ("Dear Sir", "letter.pages", "Choose a Word (.docx), Markdown (.md) or text (.txt) file."),
     ],
 )
 def test_unusable_translation_is_rejected_and_first_file_is_kept(client, text, name, message):
@@ -176,3 +177,4 @@ def test_unusable_translation_is_rejected_and_first_file_is_kept(client, text, n
     assert page.status_code == 422
     assert message in html.unescape(page.text)
     assert "Use letter-en.txt" in page.text
+    assert f"Use {name}" not in page.text

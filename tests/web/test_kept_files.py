@@ -5,6 +5,8 @@ from datetime import UTC, datetime, timedelta
 
 import lxml.html
 import pytest
+from flask import g
+from wtforms import MultipleFileField
 
 from portal import db
 from portal.core.actor import system_actor
@@ -16,6 +18,7 @@ from portal.letters import letterhead
 from portal.lib.storage.backend import FolderBackend, StorageUnavailableError
 from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.members import service as members
+from portal.web import forms
 from portal.web.context import SecondFactorRequiredError, SignInRequiredError
 from portal.web.form_recovery import load_saved_form
 from tests.application.small_app import client_for, submit
@@ -117,6 +120,29 @@ def test_file_survives_a_step_up_page(app, client, saved, error):
         form = load_saved_form(lxml.html.fromstring(page).xpath("//input[@name='kept']/@value")[0])
     submit(client, PATH, **dict(form.fields))
     assert saved == [{"logo": b"first"}]
+
+
+def test_file_that_its_own_field_rejected_is_not_kept(client):
+    page = submit(client, PATH, logo=(io.BytesIO(b"first"), "logo.pages"))
+    assert (page.status_code, read_tokens(page)) == (422, [])
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("error", "kept"),
+    [("b.pdf is empty.", ["a.pdf"]), ("Attach a PDF.", []), ("c.pdf is gone.", ["a.pdf", "b.pdf"])],
+)
+def test_error_that_names_one_of_several_files_keeps_the_others(app, monkeypatch, error, kept):
+    class FilesForm(forms.Form):
+        files = MultipleFileField()
+
+    monkeypatch.setattr(forms, "keep_files", lambda _, uploads: [upload.filename for upload in uploads])
+    data = {"files": [(io.BytesIO(b"x"), name) for name in ("a.pdf", "b.pdf")]}
+    with app.test_request_context(method="POST", data=data):
+        g.lost_files = {"files": "c.pdf"}
+        form = FilesForm(meta={"csrf": False})
+        form.files.errors = [error]
+        assert form.meta.keep_files(form.files) == kept
 
 
 def test_kept_file_is_not_given_to_another_session(app, user, client, saved):

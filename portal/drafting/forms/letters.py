@@ -280,7 +280,7 @@ class NewLetterForm(LetterFileForm):
             )
             raise ValidationError([FieldError("translation_file", message)])
         try:
-            translation = import_file(*upload, letterhead=self._load_letterhead())
+            translation = import_file(*upload, letterhead=self._load_letterhead(), suggests_pdf=False)
         except ValidationError as error:
             raise ValidationError(
                 [FieldError("translation_file", p.sentence) for p in error.problems]

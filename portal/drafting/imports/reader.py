@@ -110,6 +110,7 @@ def import_file(
     *,
     parts: Sequence[Part] | None = None,
     letterhead: Letterhead = NO_LETTERHEAD,
+    suggests_pdf: bool = True,
 ) -> ImportedLetter:
     """Import a .docx, .md, .txt or .pdf file. The language is detected unless it is given.
 
@@ -139,7 +140,11 @@ def import_file(
             replace(read_docx(file), source=source), language, parts=parts, letterhead=letterhead
         )
     if suffix and suffix not in FILE_SUFFIXES:
-        raise make_file_error(msg("Choose a PDF, Word (.docx), Markdown (.md) or text (.txt) file."))
+        raise make_file_error(
+            msg("Choose a PDF, Word (.docx), Markdown (.md) or text (.txt) file.")
+            if suggests_pdf
+            else msg("Choose a Word (.docx), Markdown (.md) or text (.txt) file.")
+        )
     return import_text(
         _decode(data), language, markdown=suffix in {".md", ".markdown"}, parts=parts, letterhead=letterhead
     )

@@ -103,6 +103,7 @@ class SignersForm(Form):
             )
         except ReadError as error:
             read_errors = (FieldError("file" if self.file.data else "lines", error.sentence),)
+            self.problems = read_errors
             return SignerEntries((), read_errors, list_problems=read_errors)
         parsed = submitted.parsed
         pasted, errors, notices = _read_beside_file(text) if submitted.is_separate else ((), (), ())

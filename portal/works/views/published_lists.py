@@ -176,7 +176,8 @@ def check_list(campaign_id: str) -> ResponseReturnValue:
         if not wants_preview:
             reading.read_list(contents[0])
     except PortalError as error:
-        return _render_results(act, campaign_id, form, [FieldError("file", error.sentence)])
+        form.problems = (FieldError("file", error.sentence),)
+        return _render_results(act, campaign_id, form, form.problems)
     digests = [current_temp_files().put(data) for data in contents]
     upload = tasks.describe_upload(
         campaign_id, form.name.data, form.source.data, form.published_on.data, digests
