@@ -85,3 +85,38 @@ def test_review_asks_until_the_citation_follows_a_removed_exhibit(app, site, off
     assert "is now “Annex A (Schedule of Works)”" in open_review(site)
     office.edit("Annex B", "Annex A")
     assert CHECKBOX not in open_review(site)
+
+
+@pytest.mark.parametrize("has_exhibit", [True, pytest.param(False, marks=pytest.mark.variation)])
+def test_review_offers_to_collect_the_works_that_the_text_cites(app, site, office, has_exhibit):  # noqa: F811
+    collect_works(office, False)
+    office.edit("the fees", "the fees for the works listed in Annex A")
+    if has_exhibit:
+        add_exhibit(app, office)
+    page = press(site, open_review(site), 422, send="1", message="Thank you.")
+    assert all(part in page for part in (CHECKBOX, "works lists are not collected", 'name="collect_works"'))
+    page = press(site, page, 200, collect_works="1", message="Thank you.")
+    assert CHECKBOX not in page
+    assert "Thank you." in page
+    press(site, page, 303, send="1")
+    assert db.fetch(campaigns.load_campaign, office.letter.campaign_id).collects_works
+
+
+@pytest.mark.variation
+def test_review_asks_once_about_each_missing_annex(site, office):  # noqa: F811
+    collect_works(office, False)
+    office.edit("the fees", "the fees in Annex A")
+    press(site, press(site, open_review(site), 422, send="1"), 303, send="1", accept_moved_annexes="y")
+    office.edit("Please keep", "Kindly keep")
+    assert CHECKBOX not in open_review(site)
+    office.edit("Annex A", "Annex A and Annex B")
+    page = open_review(site)
+    assert CHECKBOX in page
+    assert 'name="collect_works"' not in page  # The setting cannot change during signing.
+
+
+@pytest.mark.variation
+def test_missing_annex_does_not_stop_a_send_outside_review(office):
+    collect_works(office, False)
+    office.edit("the fees", "the fees for the works listed in Annex A")
+    assert office.send().state == "open"

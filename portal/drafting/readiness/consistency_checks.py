@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import unicodedata
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import date
 from functools import lru_cache
 from itertools import pairwise
@@ -347,41 +348,101 @@ _ANNEX_REFERENCE: Final = re.compile(
 )
 _OWN_BEFORE: Final = re.compile(r"(?i)(?:\b(?:our|attached|enclosed)(?: as| in)? |(?:本書|添付)の?)$")
 _OWN_AFTER: Final = re.compile(r"(?i),? (?:(?:of|to) this letter|hereto|attached|enclosed)|(?:として|を)添付")
-_FOREIGN_BEFORE: Final = re.compile(r"(?i)(?:\b(?:your|its|their) |['’]s |の|同)$")
-_FOREIGN_AFTER: Final = re.compile(r" (?:of|to) (?:(?:the|your|its|their|that)\b|[A-Z])| thereto")
+_FOREIGN_BEFORE: Final = re.compile(
+    r"(?:\b(?i:your|its|their) |['’]s |[\w,] [A-Z0-9][\w/-]* "  # Also "under ISO 27001 Annex A".
+    r"|の|同|(?:規約|約款|契約書?|規則|協定|指針|法)」? ?)$"
+)
+_FOREIGN_AFTER: Final = re.compile(
+    r" (?:of|to) (?:(?:the|your|our|its|their|that)\b|[A-Z])| thereto"
+    r"| in (?:the|your) (?i:terms|agreement|contract|policy|letter)"
+)
+_ANNEX_TITLE: Final = re.compile(r"\W?(?:(?i:annex) |別紙 ?)[A-H](?:\W*$|[ :.–—-]+[^a-z (])")
+_SENTENCE_END: Final = re.compile(r"[.!?] (?=[A-Z]|$)|。")
+_WORKS_WORD: Final = re.compile(r"(?i)\b(?:works|titles|repertoire)\b|著作物|作品")
+_EVIDENCE_WORD: Final = re.compile(r"(?i)\b(?:exhibit|evidence|screenshot)|証拠|スクリーンショット")
+
+
+@dataclass(frozen=True)
+class AnnexDoubt:
+    """A citation that staff must correct or confirm. If it ``needs_works``, collecting lists may fix it."""
+
+    message: LazyMessage
+    needs_works: bool = False
 
 
 def check_annex_references(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that each annex of this letter that the text cites is attached under that letter."""
     for passage, match in _iter_annex_references(reading):
-        if _cites_own_annex(match, reading.given) and (problem := _find_annex_problem(match, reading.given)):
+        is_own = _cites_own_annex(match, reading.given, trusts_bare=_means_works(match))
+        if is_own and (problem := _find_annex_problem(match, reading.given)):
             yield passage.item("annexes", Severity.mind, *problem)
+
+
+def find_missing_annexes(context: CheckContext) -> Iterator[AnnexDoubt]:
+    """Describe each citation of an annex that the letter will not have.
+
+    A line in the list of enclosures supplies no annex unless the letter has an exhibit. A bare citation is
+    taken for another document's if the text cites that document's annex by the same letter.
+    """
+    given = context.given
+    typed = _list_enclosed_annexes(context, with_enclosures=bool(given.exhibits))
+    matches = [match for _passage, match in _iter_annex_references(context, typed)]
+    foreign = {match["letter"] for match in matches if not _cites_own_annex(match, given, trusts_bare=True)}
+    for match in matches:
+        trusts_bare = match["letter"] not in foreign or _means_works(match)
+        if match["letter"] in typed or not _cites_own_annex(match, given, trusts_bare=trusts_bare):
+            continue
+        kind = _get_named_kind(match)
+        is_attached = kind and getattr(given.annexes, kind)
+        if not is_attached and (problem := _find_annex_problem(match, given)):
+            yield AnnexDoubt(problem[0], needs_works=not given.has_schedule and kind != "exhibits")
 
 
 def find_moved_annexes(context: CheckContext) -> Iterator[LazyMessage]:
     """Describe each citation of an annex that no longer has that letter.
 
-    A citation without the annex's name means the first annex that had its letter.
+    A citation without the annex's name means the first annex that had its letter, unless it speaks only of
+    works and their lists were not collected then.
     """
     given = context.given
+    gained_works = given.has_schedule and not all(letters.schedule for letters in given.earlier_annexes)
     for _passage, match in _iter_annex_references(context):
         if not _cites_own_annex(match, given, trusts_bare=True):
             continue
         earlier = (letters.find_kind(match["letter"]) for letters in given.earlier_annexes)
         meant = (kind for kind in earlier if kind != "translations" or given.annexed_translations)
-        kind = _ANNEX_KINDS.get((match["name"] or "").lower()) or next(filter(None, meant), None)
+        kind = _get_named_kind(match) or next(filter(None, meant), None)
+        if gained_works and _means_works(match) and not _EVIDENCE_WORD.search(_get_sentence(match)):
+            kind = "schedule"
         if kind is None or (letter := getattr(given.annexes, kind)) == match["letter"]:
             continue
         if letter:
             now = given.annexes.cite(kind, "ja" if match[0].startswith("別紙") else "en")
             yield msg("The text cites “%(cited)s”, but that annex is now “%(now)s”.", cited=match[0], now=now)
-        elif not match["name"]:  # Otherwise `check_annex_references` says what is missing.
+        elif not match["name"]:  # Otherwise `find_missing_annexes` says what is missing.
             yield msg("The text cites “%(cited)s”, but that annex has been removed.", cited=match[0])
 
 
-def _iter_annex_references(context: CheckContext) -> Iterator[tuple[CheckedPassage, re.Match[str]]]:
+def _get_named_kind(match: re.Match[str]) -> AnnexKind | None:
+    return _ANNEX_KINDS.get((match["name"] or "").lower())
+
+
+def _get_sentence(match: re.Match[str]) -> str:
+    before, after = match.string[: match.start()], match.string[match.start() :]
+    return _SENTENCE_END.split(before)[-1] + _SENTENCE_END.split(after)[0]
+
+
+def _means_works(match: re.Match[str]) -> bool:
+    """Return True if a citation does not name its annex, and its sentence speaks of works."""
+    return not match["name"] and bool(_WORKS_WORD.search(_get_sentence(match)))
+
+
+def _iter_annex_references(
+    context: CheckContext, enclosed_letters: set[str] | None = None
+) -> Iterator[tuple[CheckedPassage, re.Match[str]]]:
     """Yield the references, except those to an annex that the text supplies itself."""
-    enclosed_letters = _list_enclosed_annexes(context)
+    if enclosed_letters is None:
+        enclosed_letters = _list_enclosed_annexes(context)
     for passage in context.passages:
         text = unicodedata.normalize("NFKC", to_plain_text(passage.block.text, notes=True))
         for match in _ANNEX_REFERENCE.finditer(text):
@@ -389,16 +450,18 @@ def _iter_annex_references(context: CheckContext) -> Iterator[tuple[CheckedPassa
                 yield passage, match
 
 
-def _list_enclosed_annexes(context: CheckContext) -> set[str]:
+def _list_enclosed_annexes(context: CheckContext, *, with_enclosures: bool = True) -> set[str]:
     """Return the letters of the annexes that the text supplies itself, as an appendix or an enclosure."""
-    titles = [passage.section.heading for passage in context.passages if passage.section.appendix]
-    titles += [
-        passage.block.text for passage in context.passages if passage.block.kind is BlockKind.enclosure
-    ]
-    return {
-        match["letter"]
-        for match in _ANNEX_REFERENCE.finditer(unicodedata.normalize("NFKC", "\n".join(titles)))
-    }
+    titles = []
+    for passage in context.passages:
+        heading = unicodedata.normalize("NFKC", passage.section.heading)
+        text = unicodedata.normalize("NFKC", passage.block.text)
+        if passage.section.appendix or _ANNEX_TITLE.match(heading):
+            titles.append(heading)
+        is_pdf_heading = context.given.document.pdf and _ANNEX_TITLE.match(text)
+        if is_pdf_heading or (with_enclosures and passage.block.kind is BlockKind.enclosure):
+            titles.append(text)
+    return {match["letter"] for match in _ANNEX_REFERENCE.finditer("\n".join(titles))}
 
 
 def _cites_own_annex(match: re.Match[str], inputs: ReadinessInput, *, trusts_bare: bool = False) -> bool:
@@ -415,7 +478,9 @@ def _cites_own_annex(match: re.Match[str], inputs: ReadinessInput, *, trusts_bar
 def _find_annex_problem(match: re.Match[str], inputs: ReadinessInput) -> tuple[LazyMessage, str] | None:
     """Return the message and the place to fix it, or None if the reference is right."""
     letters = inputs.annexes
-    cited, kind = match[0], _ANNEX_KINDS.get((match["name"] or "").lower())
+    cited, kind = match[0], _get_named_kind(match)
+    if not inputs.has_schedule and _means_works(match):
+        kind = "schedule"
     if kind is None:
         first_unused = ord(letters.translations) + inputs.annexed_translations
         if ord(match["letter"]) < first_unused:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import date
 
 from sqlalchemy.orm import Session
@@ -9,7 +10,6 @@ from sqlalchemy.orm import Session
 from portal.campaigns import service as campaigns
 from portal.campaigns.recipients import list_address_lines
 from portal.core.actor import Actor, require_permission
-from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission
 from portal.drafting import service, working_copy
 from portal.drafting.antitrust import holds
@@ -17,7 +17,12 @@ from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.library import load_current_clauses
 from portal.drafting.imports.conventions import ANNEX_WORD
 from portal.drafting.readiness import checks
-from portal.drafting.readiness.consistency_checks import detect_country, find_moved_annexes
+from portal.drafting.readiness.consistency_checks import (
+    AnnexDoubt,
+    detect_country,
+    find_missing_annexes,
+    find_moved_annexes,
+)
 from portal.drafting.readiness.context import CheckContext, CheckResult, ReadinessInput
 from portal.drafting.service import LetterView
 from portal.drafting.text.document import Document
@@ -38,15 +43,28 @@ def check_letter_readiness(
     return checks.run_readiness_checks(_build_input(session, act, letter, document, due))
 
 
-def list_moved_annexes(
-    session: Session, act: Actor, *, letter: LetterView, document: Document
-) -> list[LazyMessage]:
-    """Describe each citation of an annex that no longer has that letter. The caller checks access."""
+def list_annex_doubts(
+    session: Session, act: Actor, *, letter: LetterView, document: Document, sent_revision_id: str | None
+) -> list[AnnexDoubt]:
+    """Describe each citation of an annex that is missing or has moved. The caller checks access.
+
+    An annex that was already missing when *sent_revision_id* was sent for signature is not reported again.
+    """
     blocks = (block for language in document.languages for block in document.iter_blocks(language))
     if letter.supplements or not any(ANNEX_WORD.search(block.text) for block in blocks):
         return []
-    messages = find_moved_annexes(CheckContext(_build_input(session, act, letter, document)))
-    return list({str(message): message for message in messages}.values())
+    given = _build_input(session, act, letter, document)
+    doubts = list(find_missing_annexes(CheckContext(given)))
+    if doubts and sent_revision_id:
+        sent = replace(given, document=service.load_revision(session, sent_revision_id).document)
+        if given.earlier_annexes:
+            before = given.earlier_annexes[0]
+            exhibits = frozenset({1} if before.exhibits else ())
+            sent = replace(sent, has_schedule=bool(before.schedule), exhibits=exhibits)
+        confirmed = list(find_missing_annexes(CheckContext(sent)))
+        doubts = [doubt for doubt in doubts if doubt not in confirmed]
+    doubts += map(AnnexDoubt, find_moved_annexes(CheckContext(given)))
+    return list({str(doubt.message): doubt for doubt in doubts}.values())
 
 
 def _build_input(

@@ -15,6 +15,7 @@ from werkzeug.datastructures import MultiDict
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.forms import ORDER_LABELS, SIGNATORY_STYLE_LABELS
+from portal.campaigns.signing_rounds import has_live_round
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, PortalError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
@@ -24,7 +25,8 @@ from portal.drafting import working_copy
 from portal.drafting.discussion.comments import count_awaiting_staff
 from portal.drafting.docx.inside_address import format_inside_address
 from portal.drafting.imports.service import list_import_notices, list_remaining_doubts
-from portal.drafting.readiness.service import list_moved_annexes
+from portal.drafting.readiness.consistency_checks import AnnexDoubt
+from portal.drafting.readiness.service import list_annex_doubts
 from portal.drafting.text.redline import compare_languages
 from portal.drafting.tracked_requests import NumberedRequest, list_requests
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
@@ -67,6 +69,7 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.earlier_signers import list_dropped_companies
 from portal.signoffs.rounds.frame import takes_supporters
 from portal.signoffs.rounds.opening import list_returning_supporters
+from portal.signoffs.rounds.queries import list_letter_rounds
 from portal.signoffs.sign_on import links
 from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields
 from portal.web.access import route
@@ -127,7 +130,12 @@ def _apply_button(
         form.locations.data and not saved_form.locations.data and _has_default_countries(letter_review)
     )
     is_sending = bool({"send", "circulate"} & set(request.form))
-    if editor.complete and ("save_options" in request.form or (is_sending and must_confirm_countries)):
+    if "collect_works" in request.form:
+        try:
+            letter_review = _collect_works(act, form, letter_review)
+        except ValidationError as error:
+            editor.problems, editor.status = error.problems, error.status
+    elif editor.complete and ("save_options" in request.form or (is_sending and must_confirm_countries)):
         try:
             letter_review = _save_options(act, form, letter_review)
             if is_sending:
@@ -222,8 +230,20 @@ def _save_options(act: Actor, form: ReviewForm, letter_review: service.Review) -
         order_rule=order_rule,
         issuers=form.get_issuers(),
     )
+    return _reload_review(act, form, letter_review)
+
+
+def _collect_works(act: Actor, form: ReviewForm, letter_review: service.Review) -> service.Review:
+    """Turn on works lists, and return the review with their annex. The entries stay in the form."""
+    campaign = db.read(campaigns.get_campaign, act, letter_review.letter.campaign_id)
+    unchanged = {key: getattr(campaign, key) for key in ("title", "addressee", "summary", "order_rule")}
+    db.run(campaigns.update_campaign, act, campaign_id=campaign.id, collects_works=True, **unchanged)
+    return _reload_review(act, form, letter_review)
+
+
+def _reload_review(act: Actor, form: ReviewForm, letter_review: service.Review) -> service.Review:
     signers = [match.signer for match in letter_review.matches]
-    updated_review = db.read(service.build_review, act, letter_id=letter.id, signers=signers)
+    updated_review = db.read(service.build_review, act, letter_id=letter_review.letter.id, signers=signers)
     if form.seen.data == letter_review.digest:  # The user's own change does not make the page stale.
         form.seen.data = updated_review.digest
     return updated_review
@@ -322,8 +342,13 @@ def _changes_accounts(form: ReviewForm, letter_review: service.Review) -> bool:
     return any(one.usual_seat and one.match.key in (form.appoint.data or ()) for one in typed)
 
 
-def _list_moved(act: Actor, letter_review: service.Review) -> list[LazyMessage]:
-    return db.read(list_moved_annexes, act, letter=letter_review.letter, document=letter_review.document)
+def _list_doubts(act: Actor, letter_review: service.Review) -> list[AnnexDoubt]:
+    letter = letter_review.letter
+    rounds = db.fetch(list_letter_rounds, letter.id) if letter.latest else ()
+    sent_id = max(rounds, key=lambda round_: round_.number).revision_id if rounds else None
+    return db.read(
+        list_annex_doubts, act, letter=letter, document=letter_review.document, sent_revision_id=sent_id
+    )
 
 
 def _submit(
@@ -331,7 +356,7 @@ def _submit(
 ) -> ResponseReturnValue:
     if not letter_review.lines and not form.sign_on.data:
         raise ValidationError([FieldError("", msg("Add at least one signer."))])
-    if "send" in request.form and not form.accept_moved_annexes.data and _list_moved(act, letter_review):
+    if "send" in request.form and not form.accept_moved_annexes.data and _list_doubts(act, letter_review):
         message = msg("Edit the letter to correct these references, or confirm that they are right.")
         raise ValidationError([FieldError("accept_moved_annexes", message)])
     shown_digest = form.seen.data or ""
@@ -461,12 +486,15 @@ def _preview_emails(
 def _describe_letter(act: Actor, letter_review: service.Review) -> dict[str, Any]:
     """Return the template's values for the letter's text, recipients and layout."""
     latest = letter_review.is_changed and letter_review.letter.latest
+    annex_doubts = _list_doubts(act, letter_review)
     return {
         "changes": latest
         and compare_languages(db.fetch(drafting.load_revision, latest.id).document, letter_review.document),
         "open_comments": letter_review.letter.latest
         and db.fetch(count_awaiting_staff, letter_review.letter.id),
-        "moved_annexes": _list_moved(act, letter_review),
+        "annex_doubts": annex_doubts,
+        "offers_works": any(doubt.needs_works for doubt in annex_doubts)
+        and not db.fetch(has_live_round, letter_review.letter.campaign_id),
         "annex_gaps": db.fetch(list_annex_gaps, letter_review),
         "edit": db.read(find_edit, act, letter_id=letter_review.letter.id)
         if letter_review.open_round
