@@ -45,16 +45,23 @@ class PreviewText:
 
 
 def build_preview_text(page: PublicLetterPage, works: int, language: str) -> PreviewText:
-    """Return the text of the image, with the current number of companies and *works*."""
+    """Return the text of the image, with the current number of companies and *works*.
+
+    A supplement's image counts the whole letter's companies, and omits its own share of the works.
+    """
     record = page.projection
     parts = [
         msg_plural(
             "Signed by %(n)s company",
             "Signed by %(n)s companies",
-            page.sequel.total + page.sequel.supporter_total,
+            (page.sequel.whole_letter or page.sequel).signatory_total,
         )
     ]
-    parts += [msg_plural("%(n)s work listed", "%(n)s works listed", works)] if works else []
+    parts += (
+        [msg_plural("%(n)s work listed", "%(n)s works listed", works)]
+        if works and not page.sequel.first
+        else []
+    )
     parts = parts if page.sequel.stands else [msg("This letter is no longer in effect.")]
     stamp = localize_stamp("予行 / REHEARSAL  ", record["languages"]) if record["rehearsal"] else ""
     return PreviewText(

@@ -12,6 +12,7 @@ from datetime import datetime
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.choices import list_name_removals
 from portal.core.actor import Actor
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg
@@ -79,6 +80,7 @@ class CompanyRow:
     latest: signoffs.SignoffView | None = None
     """Its latest answer, whether or not that still counts."""
     has_waiting_list: bool = False
+    has_removed_name: bool = False
 
     @property
     def answered_by_other(self) -> str:
@@ -118,9 +120,12 @@ def load_rows(
     ids, round_ = tuple(line.member_id for line in page.rows), status.round
     late_rounds = _get_late_rounds(session, status)
     latest: dict[str, signoffs.SignoffView] = {}
+    removed_ids: set[str] = set()
     for view in filter(None, (round_, *list_late_rounds(session, status))):
         given = tally.get_latest_answers(session, view.id)
         latest |= narrow_signatures(session, view, {key: given[key] for key in ids if key in given})
+        if view.frozen_at:
+            removed_ids |= given.keys() & list_name_removals(session, view.campaign_id, view.letter_id).keys()
     answers = {line.member_id: latest[line.member_id] for line in page.rows if line.answered_at}
     added_at = overview.get_late_additions(session, round_.id) if round_ else {}
     campaign = status.campaign
@@ -153,6 +158,7 @@ def load_rows(
             has_own_answer=member_id in latest and not latest[member_id].recorded,
             latest=latest.get(member_id),
             has_waiting_list=member_id in waiting,
+            has_removed_name=member_id in removed_ids,
         )
         for member_id, line in zip(ids, page.rows, strict=True)
     )

@@ -420,8 +420,8 @@ def list_current_letters(session: Session, limit: int | None = None) -> tuple[Pu
     """Return the newest published letters with their current totals, which include their supplements'."""
 
     def count_signatories(reference: str) -> int:
-        addenda = queries.build_addenda(session, queries.get_issue_by_reference(session, reference), "public")
-        return addenda.total + addenda.supporter_total
+        row = queries.get_issue_by_reference(session, reference)
+        return queries.build_addenda(session, row, "public").signatory_total
 
     originals = [letter for letter in list_public_letters(session) if not letter.supplements]
     return tuple(replace(letter, total=count_signatories(letter.reference)) for letter in originals[:limit])
@@ -465,7 +465,9 @@ def get_addenda(
     """Return an edition's addenda, for staff. Raise `NotFound` until the letter is sealed."""
     require_permission(act, Permission.record_read)
     get_edition(session, act, issue_id=issue_id, name="public")
-    return queries.build_addenda(session, session.get_one(Issue, issue_id), name, internal=internal)
+    return queries.build_addenda(
+        session, session.get_one(Issue, issue_id), name, internal=internal, letter_edition=name
+    )
 
 
 def _build_public_page(session: Session, row: Issue, projection: Mapping[str, Any]) -> PublicLetterPage:

@@ -33,6 +33,7 @@ from portal.letters.models import IN_FORCE_STATES, Issue, IssueState, Notice, No
 from portal.letters.record.supporters import list_all_named
 from portal.letters.register import queries
 from portal.letters.register.addenda import LetterAddenda
+from portal.letters.register.emails import notify_name_withheld
 from portal.letters.register.signatures import list_signatures
 from portal.members import service as members
 from portal.signoffs import emails, tally
@@ -365,6 +366,8 @@ def withdraw_name(session: Session, act: Actor, *, issue_id: str) -> None:
         sharing.enqueue_mention_report(session, act, row.campaign_id, member_id)
     if row.state is IssueState.sealed:
         embargo.hold_publication(session, act, row, named_ids[0])
+    elif row.published_at:
+        notify_name_withheld(session, act, row, named_ids[0], was_scheduled=False, is_elsewhere=False)
 
 
 def _append_notice(

@@ -248,11 +248,11 @@ def build_term_sheet(case: EscalationCase, mandators: Sequence[Text]) -> Documen
     return _build_document(case, msg("Term sheet for a licence to %(addressee)s", **case.placeholders), parts)
 
 
-def build_addressee_notice(case: EscalationCase, gone: Sequence[Text]) -> Document:
-    """Build the notice of addenda for the addressee. *gone* lists the withdrawn members it may name."""
+def build_addressee_notice(case: EscalationCase) -> Document:
+    """Build the notice of addenda for the addressee. ``case.sequel`` must be that of its edition."""
     parts = [
         _build_summary_part(case),
-        (msg("Members that withdrew"), [*map(multilingual_message, gone)]),
+        (msg("Signatories that withdrew"), [*map(multilingual_message, case.sequel.withdrawn_names)]),
         _build_verification_part(case),
     ]
     return _build_document(case, msg("Supplement to %(reference)s", **case.placeholders), parts)
@@ -298,8 +298,7 @@ def _build_product_part(case: EscalationCase) -> DocumentPart:
 
 
 def _build_background(case: EscalationCase) -> list[DocumentPart]:
-    letters = [replace(one, sequel=one.sequel.omit_name_removals()) for one in case.letters or [case]]
-    summaries = [join_sentences(_build_summary_part(letter)[1]) for letter in letters]
+    summaries = [join_sentences(_build_summary_part(letter)[1]) for letter in case.letters or [case]]
     events = iter_history(case.chronology, exchanges_only=True, record=case.letter)
     return [
         _build_product_part(case),
@@ -319,7 +318,7 @@ def _build_summary_part(case: EscalationCase) -> DocumentPart:
                 count,
             )
         )
-    return heading, [*opening, *case.sequel.list_messages(withdrawals=True)]
+    return heading, [*opening, *case.sequel.omit_name_removals().list_messages(withdrawals=True)]
 
 
 def _list_current_names(case: EscalationCase, entries: Sequence[SignatoryStatus]) -> list[LazyMessage]:
@@ -355,11 +354,11 @@ def _build_supporters_part(case: EscalationCase) -> DocumentPart:
         for letter in letters
         for name in _list_current_names(case, letter.supporters.names)
     ]
-    if unnamed := case.sequel.total + case.sequel.duplicates + case.sequel.supporter_total - len(paragraphs):
+    total = case.sequel.signatory_total
+    if unnamed := total + case.sequel.duplicates - len(paragraphs):
         paragraphs.append(
             msg_plural("%(n)s signatory is not named.", "%(n)s signatories are not named.", unnamed)
         )
-    total = case.sequel.total + case.sequel.supporter_total
     paragraphs.insert(0, msg_plural("%(n)s signatory in total.", "%(n)s signatories in total.", total))
     return msg("Signatories"), paragraphs
 

@@ -72,12 +72,7 @@ def build_escalation_draft(
             return documents.build_term_sheet(case, clearance.names)
         case "supplement":
             addenda = letters.get_addenda(session, act, issue_id=issue_id, name="addressee")
-            withdrawn = [
-                signatory.names
-                for signatory in addenda.names
-                if signatory.names and signatory.withdrew_at and not signatory.has_rejoined
-            ]
-            return documents.build_addressee_notice(replace(case, sequel=addenda), withdrawn)
+            return documents.build_addressee_notice(replace(case, sequel=addenda))
     raise NotFound
 
 

@@ -162,6 +162,16 @@ class LetterAddenda:
         return self.supporters.signed - self.supporters.gone + added
 
     @property
+    def signatory_total(self) -> int:
+        """The number of members and supporters together."""
+        return self.total + self.supporter_total
+
+    @property
+    def whole_letter(self) -> LetterAddenda | None:
+        """These addenda or, for a supplement, those of its letter if the reader may see them."""
+        return self.first.sequel if self.first else self
+
+    @property
     def has_changed_signatories(self) -> bool:
         """Whether the current names or count differ from the sealed letter's."""
         return bool(
@@ -200,6 +210,16 @@ class LetterAddenda:
             if signatory.names and signatory.withdrew_at is None and signatory.signoff not in self.repeated
         ]
 
+    @property
+    def withdrawn_names(self) -> list[Mapping[str, str]]:
+        """The names of the members and supporters that have withdrawn and not signed again."""
+        return [
+            signatory.names
+            for letter in (self, *self.active_supplements.values())
+            for signatory in (*letter.names, *letter.supporters.names)
+            if signatory.names and signatory.withdrew_at and not signatory.has_rejoined
+        ]
+
     def omit_name_removals(self) -> LetterAddenda:
         """Return a copy without the notices of removed names, which outgoing texts should not point out."""
         return replace(
@@ -226,12 +246,13 @@ class LetterAddenda:
                     self.duplicates,
                 )
             )
-        if self.stands and (self.gone or self.duplicates or self.supporters.gone or self.active_supplements):
+        has_changed = self.gone or self.duplicates or self.supporters.gone or self.active_supplements
+        if self.stands and has_changed and self.whole_letter:
             messages.append(
                 msg_plural(
                     "The letter now has %(n)s signatory.",
                     "The letter now has %(n)s signatories.",
-                    self.total + self.supporter_total,
+                    self.whole_letter.signatory_total,
                 )
             )
         return messages

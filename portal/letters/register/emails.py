@@ -87,13 +87,14 @@ def notify_status_change(
 def notify_name_withheld(
     session: Session, act: Actor, issue: Issue, member_id: str, *, was_scheduled: bool, is_elsewhere: bool
 ) -> None:
-    """Tell the case managers that a letter will not be published automatically, because of this company."""
+    """Tell the case managers that a company withheld its name. An unpublished letter now waits for them."""
     names = next(entry["names"] for entry in list_all_named(issue.record) if entry["member"] == member_id)
     context = {
         "who": dict(names),
         "reference": issue.reference,
         "was_scheduled": was_scheduled,
         "is_elsewhere": is_elsewhere,
+        "is_published": issue.published_at is not None,
     }
     notify_managers(session, act, issue, template="letters/name_removed", context=context)
 

@@ -89,22 +89,36 @@ def count_signatories(session: Session, issue_id: str) -> int:
     """Return a sealed letter's current number of members and supporters, with those of its supplements."""
     row = session.get_one(Issue, issue_id)
     counts = _build_addenda(session, row, "addressee", counts_only=True)
-    addenda = _deduct_duplicates(session, row, counts, set(Consent))
-    return addenda.total + addenda.supporter_total
+    return _deduct_duplicates(session, row, counts, set(Consent)).signatory_total
 
 
 def build_addenda(
-    session: Session, row: Issue, edition: str, *, internal: bool = False, with_unpublished: bool = False
+    session: Session,
+    row: Issue,
+    edition: str,
+    *,
+    internal: bool = False,
+    with_unpublished: bool = False,
+    letter_edition: str = "public",
 ) -> LetterAddenda:
     """Build the addenda that the holder of this edition of a sealed letter may see.
 
     For a statement, ``addressee`` gives the association's own view: its one edition with every supplement.
     *internal* is for totals that only staff see: it also counts merged members once if they are not named.
     *with_unpublished* includes unpublished supplements in the public edition's addenda.
+
+    A supplement's addenda include its letter's, in *letter_edition*. Holding a supplement gives no right to
+    its letter, so the default is what anyone can see, and that is nothing until both are published.
     """
     visible = set(Consent) if internal else VISIBLE_CONSENTS[EditionKind(edition)]
     addenda = _build_addenda(session, row, edition, with_unpublished=with_unpublished)
-    return _deduct_duplicates(session, row, addenda, visible)
+    if addenda.first is None:
+        return _deduct_duplicates(session, row, addenda, visible)
+    original = get_issue_by_reference(session, addenda.first.reference)
+    if letter_edition == "public" and not (row.published_at and original.published_at):
+        return addenda
+    whole = build_addenda(session, original, letter_edition, internal=internal)
+    return replace(addenda, first=replace(addenda.first, sequel=whole))
 
 
 def _build_addenda(

@@ -220,6 +220,14 @@ def test_cover_note_reports_a_supporters_withdrawal():
     assert "1 organisation has withdrawn" in addenda.list_messages(withdrawals=True)[0].render("en")
 
 
+def test_notice_to_the_recipient_names_a_supporter_that_withdrew_only_if_the_letter_does(app, signed):
+    issued, actors = signed
+    for name in ("Tide Guild", "Quiet Guild"):
+        withdraw(issued.scenario, actors[name])
+    notice = client_of(app, issued.scenario.staff).get(f"/issues/{issued.issue.id}/prepared/supplement").text
+    assert ("Tide Guild" in notice, "Quiet Guild" in notice) == (True, False)
+
+
 def test_export_and_status_follow_a_removed_name(app, signed):
     issued, actors = signed
     staff, letter_id = issued.scenario.staff, issued.scenario.letter_id
