@@ -19,4 +19,6 @@ def test_replaced_round_shows_the_signatures_that_awaited_objections(tmp_path, d
         db.run(signoffs.close_round_if_due, scenario.staff, view.id)
         for path in (f"/rounds/{view.id}", f"/drafts/{view.letter_id}/rounds"):
             page = client_of(app, scenario.staff).get(path).text
-            assert ("1 of 3 signed" in page, "Still needed" in page) == (True, False)
+            assert "1 of 3 signed" in page
+            assert "Still needed" not in page
+            assert "counts after" not in page
