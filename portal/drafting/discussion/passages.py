@@ -16,6 +16,7 @@ from portal.drafting.text.document import BodyImage, Document
 from portal.drafting.text.edits import get_block, get_passage_source
 from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.plain_text import ParsedText
+from portal.drafting.text.sentences import split_sentences
 
 _OPENING_LENGTH: Final = 40
 
@@ -106,8 +107,17 @@ class PassageTracker:
         if key not in self._now:
             ids = self._ids[self._ids.index(row.revision_id) :]
             texts = [self._document(revision_id).sections.get(row.language, ()) for revision_id in ids]
-            self._now[key] = track_passage(place, texts)
+            self._now[key] = track_passage(place, texts) or self._find_joined(row)
         return self._now[key]
+
+    def _find_joined(self, row: Comment | Proposal) -> PassageLocation | None:
+        """Return the longer paragraph that now has all the sentences of the one that *row* refers to."""
+        own = set(split_sentences(self.get_original_text(row).source))
+        for section in self._revision.document.sections.get(row.language, ()):
+            for block in section.blocks:
+                if own and section.id == row.section_id and own < set(split_sentences(block.text)):
+                    return section.id, block.id
+        return None
 
     def _document(self, revision_id: str) -> Document:
         if revision_id not in self._documents:

@@ -58,6 +58,15 @@ def test_rewording_follows_its_sentence(draft, staff_edit, paragraph, replacemen
     assert list_paragraphs(draft) == expected
 
 
+@pytest.mark.variation
+@pytest.mark.parametrize(("staff_edit", "is_deleted"), [(JOIN, False), ((D, ""), True)])
+def test_joined_paragraph_is_not_labelled_as_deleted(draft, staff_edit, is_deleted):
+    draft.propose({"21": "14"}, paragraph=1)
+    edit(draft, *staff_edit)
+    draft.publish()
+    assert ("Paragraph deleted" in draft.staff.get(f"{draft.path}/comments").text) == is_deleted
+
+
 def test_conflict_offers_the_half_with_the_sentence(draft):
     url = draft.propose({"object to": "oppose"})
     edit(draft, f"{A} ", "We object to the higher fee.\n\n")
