@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from itertools import count
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from portal import db
@@ -26,11 +26,12 @@ PARAGRAPHS = (
     "About 16 jobs depend on the north quay. Reply within 17 days.",
 )
 ADDITIONS = ("Storms closed the lock {} times.", "Only {} cranes still work.", "Pilots charge {} guineas.")
+ENDINGS = ("of it fell by {} tonnes.", "night shifts lost {} hours.", "tugboat crews quit {} weeks ago.")
 ACTIONS = ("save", "return_file", "propose", "propose_in_word", "accept", "accept", "reject", "publish")
 STEPS = st.tuples(
     st.sampled_from(ACTIONS),
     st.integers(0, 1),
-    st.sampled_from(("reword", "split", "join", "add", "delete")),
+    st.sampled_from(("reword", "split", "join", "split_and_reword", "join_and_reword", "add", "delete")),
     st.integers(0, 41),
 )
 
@@ -43,6 +44,14 @@ def read_body(word):
     return "\n".join(word.texts()).partition("Fees\n")[2]
 
 
+def find_moved_sentence(paragraphs, sentence):
+    """Return the sentence beside the break after *sentence* on its shorter side, which is the one to move."""
+    n = next(n for n, paragraph in enumerate(paragraphs) if sentence in paragraph)
+    end = paragraphs[n].index(sentence) + 1
+    before, after = paragraphs[n][:end], paragraphs[n][end:] or paragraphs[n + 1]
+    return sentence if len("".join(before)) < len("".join(after)) else after[0]
+
+
 @dataclass
 class Edit:
     """A change to a text, and the sentences that it removes and adds."""
@@ -52,6 +61,10 @@ class Edit:
     removed: tuple[str, ...] = ()
     added: tuple[str, ...] = ()
 
+    @property
+    def rewords_moved_sentence(self):
+        return self.kind in {"split", "join"} and bool(self.added)
+
     def apply_to_source(self, source):
         old, new = {
             "reword": (self.sentence, "".join(self.added)),
@@ -60,7 +73,8 @@ class Edit:
             "add": (self.sentence, "\n\n".join([self.sentence, *self.added])),
             "delete": (f"{self.sentence} ", ""),
         }[self.kind]
-        return source.replace(old, new)
+        source = source.replace(old, new)
+        return source.replace(*self.removed, *self.added) if self.rewords_moved_sentence else source
 
     def apply_in_word(self, word):
         paragraph = word.find(self.sentence)
@@ -76,6 +90,8 @@ class Edit:
             word.add(paragraph, *self.added)
         else:
             word.delete(paragraph, end - len(self.sentence), end + 1)
+        if self.rewords_moved_sentence:
+            word.replace(*(text.partition(" ")[2][:-1] for text in (*self.removed, *self.added)))
         return word.save()
 
 
@@ -93,6 +109,7 @@ class Team:
         self.files = [draft.download(client) for client in self.staff]
 
     def choose_edit(self, text, kind, pick):
+        kind, _, rewords = kind.partition("_and_")
         paragraphs = [found for line in text.splitlines() if (found := list_sentences(line))]
         inner = [sentence for paragraph in paragraphs for sentence in paragraph[:-1]]
         last = [paragraph[-1] for paragraph in paragraphs]
@@ -102,6 +119,10 @@ class Team:
         if not choices:
             return self.choose_edit(text, "reword", pick)
         sentence, number = choices[pick % len(choices)], next(self.numbers)
+        if rewords:
+            moved = find_moved_sentence(paragraphs, sentence)
+            ending = ENDINGS[number % len(ENDINGS)].format(number)
+            return Edit(kind, sentence, (moved,), (f"{moved.split()[0]} {ending}",))
         added = {
             "reword": (re.sub(r"\d+", str(number), sentence),),
             "add": (ADDITIONS[number % len(ADDITIONS)].format(number),),
@@ -177,6 +198,8 @@ def users(app):
 
 @pytest.mark.variation
 @settings(max_examples=200 if SOAK else 6)
+@example([("propose_in_word", 0, "split_and_reword", 0), ("reject", 0, "", 0), ("accept", 0, "", 0)])
+@example([("propose_in_word", 0, "join_and_reword", 1), ("accept", 0, "", 0)])
 @given(st.lists(STEPS, min_size=14, max_size=24))
 def test_draft_has_each_saved_or_accepted_sentence_once_and_no_other(users, steps):
     team = Team(*users)

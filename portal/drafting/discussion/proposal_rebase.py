@@ -32,7 +32,6 @@ from portal.drafting.text.edits import (
     apply_changes,
     get_block,
     get_passage_source,
-    group_transfers,
     list_rival_insertions,
     mixes_lists,
     rebase_change,
@@ -43,6 +42,7 @@ from portal.drafting.text.edits import (
 from portal.drafting.text.follow import FollowedChange, follow_change
 from portal.drafting.text.merge import merge_texts
 from portal.drafting.text.plain_text import ParsedText, remove_ids, text_to_source
+from portal.drafting.text.transfers import group_transfers
 
 
 class PassageChanged(Conflict):
@@ -86,8 +86,7 @@ def list_transfers(
         query.where((Proposal.state == ProposalState.open) | is_closed).order_by(Proposal.id)
     ).all()
     published = get_language_text(service.load_revision(session, first.revision_id).document, first.language)
-    changes = [change_from_json(row.change) for row in file]
-    groups = group_transfers(changes, [get_passage_source(published, one.place) or "" for one in changes])
+    groups = group_transfers([change_from_json(row.change) for row in file], published)
     return [
         [file[n] for n in group]
         for group in sorted(map(sorted, groups))

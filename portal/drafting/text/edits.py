@@ -12,7 +12,6 @@ from datetime import date
 from enum import StrEnum
 from itertools import count, takewhile
 
-from rapidfuzz import fuzz
 from rapidfuzz.distance import Postfix, Prefix
 
 from portal.drafting.text import redline
@@ -282,54 +281,6 @@ def shares_list_sentence(change: TextChange, others: Sequence[TextChange], text:
 def mixes_lists(*versions: ParsedText) -> bool:
     """Return True if the last of (base, theirs, yours, merged) writes or loses a sentence in a list."""
     return bool(find_miscounted(*(count_list_sentences(list_entries(text.sections)) for text in versions)))
-
-
-def group_transfers(changes: Sequence[TextChange], sources: Sequence[str]) -> set[frozenset[int]]:
-    """Group the indexes of those *changes* that carry a sentence, even if slightly edited, between passages.
-
-    Splitting a paragraph gives a rewording and an insertion, and joining two a rewording and a removal.
-    Either half alone would double or lose the text. A few words deleted here and added there do not count.
-    *sources* are the passages that the changes refer to.
-    """
-    pieces = [
-        (n, change, is_added, sentence.strip())
-        for n, change in enumerate(changes)
-        for is_added, sentences in enumerate(_list_exchanged(change, sources[n]))
-        for sentence in sentences
-    ]
-    groups: dict[int, frozenset[int]] = {}
-    for n, change, is_added, sentence in pieces:
-        is_block = change.kind is not ChangeKind.reword
-        if is_block or sentence.endswith(tuple(".!?。")):
-            # A block may be only part of a sentence, as when one is split into a list.
-            score = fuzz.partial_ratio if is_block else fuzz.ratio
-            linked = {
-                index
-                for index, other, other_is_added, words in pieces
-                if other_is_added != is_added
-                and (is_block or other.place != change.place)
-                and (
-                    len(words) > 0.7 * len(sentence) and score(sentence, words, score_cutoff=80)
-                    if other.kind is ChangeKind.reword and len(sentence) > 5
-                    else words == sentence and (is_block or len(sentence) > 5)
-                )
-            }
-            group = frozenset(member for one in {n, *linked} for member in groups.get(one, {one}))
-            groups |= dict.fromkeys(group, group)
-    return {group for group in groups.values() if len(group) > 1}
-
-
-def _list_exchanged(change: TextChange, old: str) -> tuple[set[str], set[str]]:
-    """Return the sentences, or parts of them, that *change* removes from *old* and that it adds."""
-    cut = old if change.kind is ChangeKind.remove else old[change.start : change.end]
-    removed, added, before, after = (
-        set(split_sentences(source.strip()))
-        for source in (cut, change.text, old, old[: change.start] + change.text + old[change.end :])
-    )
-    if change.kind is ChangeKind.reword and len(before) != len(after):
-        # The range starts within a sentence if its neighbour starts with the same words.
-        return removed | (before - after), added | (after - before)
-    return removed, added
 
 
 def get_list_sources(text: ParsedText, place: PassageLocation) -> dict[PassageLocation, str]:

@@ -29,8 +29,8 @@ from portal.drafting.prosemirror import EditorMode
 from portal.drafting.service import RevisionView
 from portal.drafting.text.diff import diff_text
 from portal.drafting.text.document import MAX_TEXT
-from portal.drafting.text.edits import group_transfers
 from portal.drafting.text.inline import to_plain_text
+from portal.drafting.text.transfers import group_transfers
 from portal.drafting.text.word_merge import merge_words
 from portal.drafting.views.base import bp
 from portal.drafting.visibility import Audience, SharingMode
@@ -108,11 +108,16 @@ def _find_linked(items: Sequence[DiscussionItem]) -> set[str]:
             files.setdefault((item.revision_id, item.language, item.author.member_id, upload), []).append(
                 item
             )
+    documents = {
+        revision_id: db.read(service.get_revision, current_actor(), revision_id=revision_id).document
+        for revision_id in {file[0].revision_id for file in files.values() if file[1:]}
+    }
     return {
         file[n].id
         for file in files.values()
-        if len(file) <= _MAX_LINKED_FILE
-        for group in group_transfers([item.change for item in file], [item.passage for item in file])
+        if 1 < len(file) <= _MAX_LINKED_FILE
+        for text in [passages.get_language_text(documents[file[0].revision_id], file[0].language)]
+        for group in group_transfers([item.change for item in file], text)
         for n in group
     }
 

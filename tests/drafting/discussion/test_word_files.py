@@ -165,6 +165,93 @@ def test_rejecting_one_half_rejects_the_other_and_nothing_else(draft, edit, half
     assert [proposal.after for proposal in list_open(draft)] == ["All rights are retained."]
 
 
+LAW, CONSENT = (
+    "著作権法第30条の4はこの利用に適用されません。",
+    "会員各社は貴社にいかなる許諾も与えていません。",
+)
+REWORDED = {
+    COPIED: (
+        "copied the recordings of our members without",
+        "reproduced these works in bulk and with not even",
+    ),
+    HARM: ("members have suffered serious harm", "industry lost a fifth of its income"),
+    REPLY: ("reply within 21 days", "answer us before the month is out"),
+    RIGHTS: ("rights are reserved", "remedies remain open to us"),
+}
+
+
+def join_last(word):
+    word.type(REPLY, len(REPLY), " ")
+    word.join(REPLY)
+
+
+def split_off_clause(word):
+    word.enter(REPLY, REPLY.index("and address"))
+
+
+@pytest.mark.parametrize(
+    ("edit", "sentences", "author"),
+    [
+        (split_off_start, [COPIED], "Aoi Minato"),
+        *(
+            pytest.param(*case, marks=pytest.mark.variation)
+            for case in (
+                (split_off_end, [HARM], "Aoi Minato"),
+                (split_off_end, [HARM], "Ren Aoki"),
+                (split_off_end, [HARM], None),
+                (split_twice, [COPIED, HARM], "Aoi Minato"),
+                (join_last, [RIGHTS], "Aoi Minato"),
+                (join_last, [RIGHTS], "Ren Aoki"),
+                (split_off_clause, [REPLY], "Aoi Minato"),
+                (shift_break, [HARM], "Aoi Minato"),
+            )
+        ),
+    ],
+)
+def test_reworded_split_or_join_is_one_decision(draft, edit, sentences, author):
+    word = open_in_word(draft)
+    edit(word)
+    for sentence in sentences:
+        word.replace(*REWORDED[sentence], author)
+    ids = upload(draft, word)
+    assert draft.staff.get(f"{draft.path}/comments").text.count("rejected together") == len(ids) > 1
+    accept(draft, ids[0])
+    assert list_paragraphs(draft) == [text.strip() for text in word.texts()[-len(list_paragraphs(draft)) :]]
+    assert not list_open(draft)
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("half", [0, 1])
+def test_rejecting_half_of_a_reworded_japanese_split_rejects_the_other(draft, half):
+    word = open_in_word(draft.start(LAW + CONSENT, FIRST, REPLY))
+    word.enter(LAW, len(LAW))
+    word.replace("この利用に", "本件の学習行為には")
+    draft.decide(f"/proposals/{upload(draft, word)[half]}/decline", reason="No.")
+    assert not list_open(draft)
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("harm.", "losses."),
+        (" harm", ""),
+        ("Please reply", "Reply"),
+        ("Please ", ""),
+        (f"{SIMILAR} ", ""),
+        (f"{COPIED} ", ""),
+        (". Our members", ", and our members"),
+        (HARM, f"{HARM} It continues to this day."),
+    ],
+)
+def test_unrelated_change_beside_a_new_paragraph_is_a_separate_decision(draft, old, new):
+    word = open_in_word(draft)
+    word.add(HARM, "We may publish this letter.")
+    word.replace(old, new)
+    draft.decide(f"/proposals/{upload(draft, word)[0]}/decline", reason="No.")
+    assert len(list_open(draft)) == 1
+
+
 @pytest.mark.variation
 def test_withdrawing_one_half_withdraws_the_other(draft):
     word = open_in_word(draft)
