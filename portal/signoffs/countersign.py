@@ -40,6 +40,7 @@ from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.rounds import separation_of_duties
 from portal.signoffs.rounds.closing import take_snapshot
 from portal.signoffs.rounds.queries import build_round_view, get_countersigning, get_round_row
+from portal.signoffs.rounds.reopening import request_changes
 from portal.signoffs.rounds.returning import refuse_countersigning
 from portal.signoffs.schedule.changes import require_changes_seen
 from portal.signoffs.schedule.entries import list_returned
@@ -185,9 +186,13 @@ def _insert_countersignature(
 
 
 def return_letter_to_drafting(
-    session: Session, act: Actor, *, round_id: str, reason: str
+    session: Session, act: Actor, *, round_id: str, reason: str, keep_signatures: bool = False
 ) -> CountersigningView:
-    """Return a carried letter to drafting, with a reason."""
+    """Return a carried letter to drafting, with a reason.
+
+    With *keep_signatures*, it stays approved and the letter managers are only asked for changes. That raises
+    `Conflict` unless they can reopen signing.
+    """
     require_permission(act, Permission.countersignature_refuse, about=step_up_binding(round_id))
     row = db.lock_row(session, Round, round_id)
     require_live_seat(session, act, Permission.countersignature_refuse)
@@ -199,7 +204,10 @@ def return_letter_to_drafting(
         )
     if row.frozen_at is not None or countersigning.state is not CountersigningState.open:
         raise Conflict(msg("Countersigning has ended, so the letter cannot be sent back."))
-    refuse_countersigning(session, act, row, reason=reason)
+    if keep_signatures:
+        request_changes(session, act, row, reason)
+    else:
+        refuse_countersigning(session, act, row, reason=reason)
     return _to_countersigning_view(session, row)
 
 

@@ -207,7 +207,9 @@ _OUT_OF_SCOPE_PATHS = re.compile(
     r"|^/(calendar|work/|work$|static)|/brief|/heard"
 )
 _OUT_OF_SCOPE_LABELS = re.compile(r"^(New letter|Send your first|Sign in|Upload edited Word|Export data)")
-_FINAL_LABELS = re.compile(r"^(Abandon|Cancel|End|Withdraw|Stop taking part|Void|Send back|Do not proceed)")
+_FINAL_LABELS = re.compile(
+    r"^(Abandon|Cancel|End|Withdraw|Stop taking part|Void|Send back|Request changes|Do not proceed)"
+)
 _WITHOUT_DETOURS = {SET_UP, INVITE_OFFICER, SIGN_IN, START}
 _DETOUR_RATE = 0.07
 

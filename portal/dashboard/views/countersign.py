@@ -80,19 +80,27 @@ def countersign(round_id: str) -> ResponseReturnValue:
 
 @route(bp, "/rounds/<round_id>/refuse", Permission.countersignature_refuse, methods=("POST",))
 def refuse(round_id: str) -> ResponseReturnValue:
-    """Return the letter to drafting."""
+    """Ask the letter managers for changes, or return the letter to drafting."""
     act, form = current_actor(), ReturnToDraftingForm(prefix="refuse").bind_to(round_id)
+    # The form offers the choice only if signing can be reopened.
+    has_choice = (
+        bool(form.signatures.raw_data) or db.read(service.get_round, act, round_id=round_id).can_reopen
+    )
+    keep_signatures = has_choice and form.signatures.data != "discard"
     try:
         db.run(
             service.return_letter_to_drafting,
             form.verify_step_up(),
             round_id=round_id,
             reason=form.reason.data or "",
+            keep_signatures=keep_signatures,
         )
     except PortalError as error:
         return render_countersign_page(act, round_id, refuse_form=form, problems=to_form_errors(error))
     return flash_and_redirect(
-        msg("Letter sent back to drafting. Staff can see your reason."),
+        msg("Changes requested. The signatures are kept.")
+        if keep_signatures
+        else msg("Letter sent back to drafting. Staff can see your reason."),
         "signoffs.show",
         round_id=round_id,
     )

@@ -386,11 +386,19 @@ class CountersignForm(StepUpForm):
 
 
 class ReturnToDraftingForm(StepUpForm):
-    """An officer's reason for returning the letter to drafting."""
+    """An officer's request for changes, which keeps the signatures unless the officer discards them."""
 
     permission = Permission.countersignature_refuse
 
     reason = TextAreaField(
-        _l("Reason for sending the letter back"),
+        _l("What needs to change"),
         validators=[InputRequired(_l("Enter a reason.")), Length(max=2_000)],
+    )
+    signatures = RadioField(
+        _l("Signatures"),
+        choices=[
+            ("keep", _l("Keep the signatures, and ask the letter managers to correct the letter")),
+            ("discard", _l("Send back to drafting, so that every company must sign again")),
+        ],
+        default="keep",
     )

@@ -16,14 +16,15 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, require_permission
+from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.permissions import Permission
+from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
 from portal.drafting import service as drafting
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import RoundView
-from portal.signoffs.models import ROUND_TRANSITIONS, Reopening, Round, RoundState
+from portal.signoffs.models import ROUND_TRANSITIONS, Countersigning, Reopening, Round, RoundState
 from portal.signoffs.quorum.evaluation import VoteChoice, evaluate_quorum
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.rounds.closing import close_if_past_deadline
@@ -93,8 +94,30 @@ def _store_reopening(session: Session, act: Actor, row: Round, deadline: datetim
     )
     row.state = transition(ROUND_TRANSITIONS, row.state, RoundState.open, msg("This signing round"))
     row.closed_at = row.closed_by = None
+    session.get_one(Countersigning, row.id).reason = None
     log.append(session, act, "signoffs:round:reopened", row.id, {"deadline": format_evidence_time(deadline)})
     session.flush()
+
+
+def request_changes(session: Session, act: Actor, row: Round, reason: str) -> None:
+    """Email an officer's note to the letter managers, and store it for Status until signing is reopened.
+
+    The caller checks access and locks the round. Raises `Conflict` unless `RoundView.can_reopen`.
+    """
+    view = build_round_view(session, row)
+    if not view.can_reopen:
+        raise Conflict(explain_no_reopening(view))
+    session.get_one(Countersigning, row.id).reason = reason
+    log.append(session, act, "signoffs:countersigning:changes_requested", row.id, {})
+    emails.notify_staff(
+        session,
+        act,
+        template="signoffs/correction",
+        round_=view,
+        roles=(Role.case_manager,),
+        about=f"{view.reopenings}:{digest_of(reason)[-16:]}",
+        context={"person": act.person_name, "reason": reason, "is_from_officer": True},
+    )
 
 
 def explain_no_reopening(view: RoundView) -> LazyMessage:

@@ -16,7 +16,9 @@ from portal.members.models import Seat
 from portal.signoffs import service as signoffs
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.rounds.freezing import preview_issuance
+from portal.signoffs.rounds.reopening import reopen_round
 from tests.faults.clients import hidden_fields
+from tests.sending.link_visitor import read_mail
 from tests.support.scenarios.voting_site import site  # noqa: F401  # A fixture.
 from tests.support.sessions import restore_step_up
 
@@ -98,6 +100,57 @@ def test_failed_return_to_drafting_keeps_the_reason(site, status):  # noqa: F811
     assert 'role="alert"' in page
     assert "The recipient is wrong.</textarea>" in page.partition(" open data-closes>")[2]
     assert not site.scenario.now().was_returned
+
+
+@pytest.fixture
+def change_request(site):  # noqa: F811
+    """Carry a letter that can be reopened. Return Status's path and the officer's form, with its defaults."""
+    site.scenario.open(
+        officers_needed=2, pause_at_deadline=True, deadline=site.scenario.staff.at + timedelta(days=14)
+    )
+    path = f"/rounds/{site.scenario.carry().id}"
+    page = lxml.html.fromstring(site.get(site.scenario.officers[0], path))
+    (form,) = page.xpath("//form[.//*[@name='refuse-reason']]")
+    return path, {**dict(form.form_values()), "refuse-reason": "Change adn to and."}
+
+
+def test_officers_default_request_for_changes_keeps_the_signatures(site, change_request):  # noqa: F811
+    (path, fields), staff = change_request, site.scenario.staff
+    site.post(site.scenario.officers[0], f"{path}/refuse", page=path, **fields)
+    assert site.scenario.now().can_reopen
+    query = sa.text("SELECT DISTINCT recipient FROM message WHERE template = :template")
+    sent_back, asked = (
+        db.fetch(lambda session, name=name: session.scalars(query, {"template": f"signoffs/{name}"}).all())
+        for name in ("sent_back", "correction")
+    )
+    assert not sent_back
+    assert "Change adn to and." in "".join(read_mail(asked[0]))
+    assert "Change adn to and." in site.get(staff, path)
+    assert "Change adn to and." not in site.client(site.member(0)).get(path, follow_redirects=True).text
+
+    db.run(reopen_round, staff, round_id=site.scenario.round.id, deadline=staff.at + timedelta(days=15))
+    site.post(staff, f"{path}/close", page=path)
+    assert "Change adn to and." not in site.get(staff, path)
+
+
+@pytest.mark.variation
+def test_officer_can_choose_to_discard_the_signatures(site, change_request):  # noqa: F811
+    path, fields = change_request
+    fields["refuse-signatures"] = "discard"
+    site.post(site.scenario.officers[0], f"{path}/refuse", page=path, **fields)
+    assert site.scenario.now().was_returned
+
+
+@pytest.mark.variation
+def test_request_for_changes_after_a_countersignature_discards_nothing(site, change_request):  # noqa: F811
+    (path, fields), (first, second) = change_request, site.scenario.officers
+    site.post(second, f"{path}/issue", page=path, accept_empty_annex="1")
+    page = site.post(first, f"{path}/refuse", 422, page=path, **fields).text
+    assert "An officer has countersigned, so signing cannot be reopened." in page
+    assert "Change adn to and.</textarea>" in page
+    assert not site.scenario.now().was_returned
+    site.post(first, f"{path}/refuse", page=path, **{"refuse-reason": "Start again."})
+    assert site.scenario.now().was_returned
 
 
 def test_officer_gives_a_latin_name_and_english_title_once(site, status):  # noqa: F811
