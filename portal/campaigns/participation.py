@@ -214,6 +214,13 @@ def count_participants(session: Session, campaign_id: str) -> int:
     return session.scalar(sa.select(sa.func.count()).where(Participation.campaign_id == campaign_id)) or 0
 
 
+def list_departed_ids(session: Session, campaign_id: str) -> list[str]:
+    """Return the members that declined to take part, or have left the case. The caller must check access."""
+    has_departed = Participation.state.in_([ParticipationState.declined, ParticipationState.left])
+    query = sa.select(Participation.member_id).where(Participation.campaign_id == campaign_id, has_departed)
+    return list(session.scalars(query))
+
+
 def select_participants(campaign_id: str) -> sa.Subquery:
     """Return a subquery of the invited members, for joins. The caller must check access."""
     columns = (

@@ -16,10 +16,11 @@ from zoneinfo import ZoneInfo
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg, multilingual_message
-from portal.correspondence import service
+from portal.correspondence import service, signatory_email
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import Attachment, CorrespondenceView, IssueCorrespondence
 from portal.correspondence.labels import ASSESSMENT_LABELS, CHANNEL_LABELS, FAILURE_REASONS
@@ -250,10 +251,11 @@ def _iter_staff_events(session: Session, act: Actor, view: CorrespondenceView) -
         sa.select(CaseNote).filter_by(campaign_id=view.campaign_id).order_by(CaseNote.id)
     ):
         file = Attachment(note.file_name or "file", note.file_digest) if note.file_digest else None
+        is_email = log.find_entry_position(session, signatory_email.LOG_KIND, note.id) is not None
         yield CaseEvent(
             note.at,
             "note",
-            msg("Staff note"),
+            msg("Email to the signatories") if is_email else msg("Staff note"),
             (note.text,),
             (file,),
             entry_id=note.id,

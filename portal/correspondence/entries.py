@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
@@ -39,6 +40,11 @@ def add_note(
         session, act, "correspondence:note:added", row.id, {"campaign": campaign_id, "file": row.file_digest}
     )
     return row.id
+
+
+def select_any_note(campaign_id: str) -> sa.Exists:
+    """Select whether the case has a note, which may record an email to the signatories."""
+    return sa.exists().where(CaseNote.campaign_id == campaign_id)
 
 
 def get_entry(session: Session, act: Actor, *, campaign_id: str, entry_id: str) -> chronology.CaseEvent:

@@ -33,7 +33,7 @@ class _Email:
     is_request: bool = False
     """It asks a user with an account to take part, comment or sign, so Status shows its delivery."""
     is_copied: bool = False
-    """Colleagues who are copied get it too: it is the request, a change, the letter, or a reply to them."""
+    """Colleagues who are copied get it too: it is the request, a change, the letter, a message or a reply."""
 
 
 EMAILS: Final[Mapping[str, _Email]] = {
@@ -157,6 +157,7 @@ EMAILS: Final[Mapping[str, _Email]] = {
     "correspondence/undelivered": _Email(msg("Letter not delivered"), needs_account=True),
     "correspondence/answered": _Email(msg("Enquiry answered")),
     "correspondence/response": _Email(msg("Response shared")),
+    "correspondence/message": _Email(msg("Email to the signatories"), is_copied=True),
     "correspondence/mandate_request": _Email(msg("Request for a mandate")),
     "correspondence/inquiry": _Email(msg("Enquiry received"), needs_account=True),
     "correspondence/mandate": _Email(msg("Mandate granted or revoked"), needs_account=True),

@@ -24,6 +24,7 @@ class Goal(StrEnum):
     layout = "A letter in the current layout"
     sending = "“Send for signature” to 2,000 companies"
     reminders = "Reminding 2,000 companies"
+    message = "Emailing 2,000 signatories"
     member_import = "Importing 2,000 companies with three people each"
     import_transaction = "That import’s write transaction"
     import_preview = "The preview of 2,000 unchanged companies"

@@ -1,12 +1,25 @@
-"""Benchmark "Send for signature" to 2,000 companies, and reminding them, against 200."""
+"""Benchmark "Send for signature" to 2,000 companies, and reminding them, against 200.
+
+They then sign, and a message to them is compared with the reminder.
+"""
 
 import tempfile
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 
+from sqlalchemy.orm import Session
+
 from portal import db
+from portal.core.actor import Actor
+from portal.core.ids import new_id
+from portal.correspondence.signatory_email import SignatoryMessage, send_message
 from portal.sending.signers import Signer
+from portal.signoffs import service as signoffs
+from portal.signoffs.answers.recording import NewSignoff, build_signoff_row, store_signoffs
+from portal.signoffs.consents import Consents, Listing, Naming
+from portal.signoffs.models import Decision
+from portal.signoffs.preconditions import SubmissionRef
 from portal.signoffs.rounds.reminders import send_manual_reminders
 from tests.bench.measurement import Attempts, Goal, Row, time_call
 from tests.faults.coalition import open_portal
@@ -22,10 +35,12 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     for index, goal in enumerate((Goal.sending, Goal.reminders)):
         large, small = (Attempts([run[index] for run in runs]) for runs in zip(*pairs, strict=True))
         yield Row(goal, large, 11, f"{few} companies", small)
+    reminding, emailing = (Attempts([large[index] for large, _ in pairs]) for index in (1, 2))
+    yield Row(Goal.message, emailing, 1.2, "reminding them", reminding)
 
 
-def _time_sending(folder: Path, count: int) -> tuple[float, float]:
-    """Return the seconds until every company's request is queued, and then those for its reminder."""
+def _time_sending(folder: Path, count: int) -> tuple[float, float, float]:
+    """Return the seconds until every company's request is queued, and those for its reminder and a message."""
     signers = [
         Signer(f"Studio {number} Ltd", f"Signer {number}", f"legal@studio{number}.example")
         for number in range(count)
@@ -41,4 +56,34 @@ def _time_sending(folder: Path, count: int) -> tuple[float, float]:
         reminding = time_call(partial(send_manual_reminders, office.staff, round_id=round_id))
         emails = office.column("SELECT count(*) FROM message WHERE template = 'signoffs/request'")
         assert emails == [2 * count]
-    return sending, reminding
+        db.run(_sign_for_all, office.staff, round_id=round_id)
+        message = SignatoryMessage({"en": "We meet on Monday.", "ja": "月曜日に会合を開きます。"})
+        send = partial(
+            db.run, send_message, office.staff, campaign_id=office.letter.campaign_id, message=message
+        )
+        emailing = time_call(send)
+        assert office.column("SELECT count(*) FROM message WHERE template = 'correspondence/message'") == [
+            count
+        ]
+    return sending, reminding, emailing
+
+
+def _sign_for_all(session: Session, act: Actor, *, round_id: str) -> None:
+    view = signoffs.get_round(session, act, round_id=round_id)
+    consents = Consents(True, True, Naming.public, Listing.withheld, True)
+    answers = (
+        NewSignoff(
+            round=view,
+            line=line,
+            decision=Decision.approve,
+            key=new_id(),
+            submission=SubmissionRef(),
+            consents=consents,
+            authority={"basis": "Director"},
+            evidence={},
+        )
+        for line in signoffs.get_roll(session, round_id)
+    )
+    store_signoffs(
+        session, act, [build_signoff_row(act, new, sequence=1) for new in answers], is_confirmed=True
+    )

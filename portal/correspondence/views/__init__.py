@@ -3,7 +3,24 @@
 Importing a module adds its routes to the blueprint.
 """
 
-from portal.correspondence.views import chronology, deliveries, escalation, inquiries, public, supplements
+from portal.correspondence.views import (
+    chronology,
+    deliveries,
+    escalation,
+    inquiries,
+    public,
+    signatory_email,
+    supplements,
+)
 from portal.correspondence.views.base import bp
 
-__all__ = ["bp", "chronology", "deliveries", "escalation", "inquiries", "public", "supplements"]
+__all__ = [
+    "bp",
+    "chronology",
+    "deliveries",
+    "escalation",
+    "inquiries",
+    "public",
+    "signatory_email",
+    "supplements",
+]

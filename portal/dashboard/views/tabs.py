@@ -10,6 +10,7 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.permissions import Permission
+from portal.correspondence.entries import select_any_note
 from portal.dashboard.member_letters import find_current_stage
 from portal.dashboard.views.base import bp
 from portal.drafting import service as drafting
@@ -28,6 +29,7 @@ def _query_optional_tabs(campaign_id: str) -> sa.Executable:
         select_any_sealed_issue(campaign_id).label("delivery"),
         select_any_exhibit(campaign_id).label("exhibits"),
         drafting.select_any_later_letter(campaign_id).label("related_letters"),
+        select_any_note(campaign_id).label("notes"),
     )
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Final, Self
 
 import sqlalchemy as sa
@@ -16,11 +16,18 @@ from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.company_emails import LinkRecipient
 from portal.members.invitations.signers import attach_token, is_pending
+from portal.members.member_merge import map_merged_ids
 from portal.members.registry.membership import list_former_ids, select_departed
 from portal.notifications import outbox
 from portal.signoffs.models import SUPPORTER_KIND, RollEntry, Signoff
 from portal.signoffs.requests import tokens
-from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_letter, is_for_round
+from portal.signoffs.requests.models import (
+    IS_CURRENT,
+    SignatureRequest,
+    is_for_case,
+    is_for_letter,
+    is_for_round,
+)
 from portal.signoffs.requests.stage import get_request_stage
 
 CONTACT_ID: Final = "contact"
@@ -103,6 +110,26 @@ def list_round_recipients(
                 RequestedSigner.from_request(row, names.get(row.member_id, row.names)),
             )
     return recipients
+
+
+def list_case_recipients(
+    session: Session, campaign_id: str, company_ids: set[str]
+) -> Mapping[str, Collection[members.Recipient | members.SeatView]]:
+    """Return each company's users, signer and copied colleagues in any letter of the case, once per address.
+
+    *company_ids* are current IDs. A company with no reader is left out. The caller must check permissions.
+    """
+    readers: dict[str, dict[str, members.Recipient | members.SeatView]] = {}
+    for company_id, seats in members.get_active_seats_by_member(session, company_ids, *Role).items():
+        for seat in (seat for seat in seats if not seat.awaits_removal):
+            readers.setdefault(company_id, {})[address_key(seat.email)] = seat
+    merged, names = map_merged_ids(session), members.member_names(session, company_ids)
+    is_reader = ~SignatureRequest.for_works | SignatureRequest.is_copy
+    for row in session.execute(_select_current().where(is_for_case(campaign_id), is_reader)):
+        if (company_id := merged.get(row.member_id, row.member_id)) in company_ids:
+            reader = RequestedSigner.from_request(row, names[company_id])
+            readers.setdefault(company_id, {}).setdefault(row.email_key, reader)
+    return {company_id: people.values() for company_id, people in readers.items()}
 
 
 def list_letter_signers(

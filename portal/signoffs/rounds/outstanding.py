@@ -51,6 +51,16 @@ def filter_unanswered(session: Session, round_id: str, at: datetime, rows: Itera
     return [row for row in rows if not (reader.get_vote(row) or reader.get_vote(row, AnswerValidity.waits))]
 
 
+def list_signed_ids(session: Session, round_id: str, at: datetime) -> list[str]:
+    """Return the members with a signature that counts or will count."""
+    reader = tally.get_answer_reader(session, round_id, at)
+    return [
+        row.member_id
+        for row in _query_answers(session, round_id)
+        if row.decision in APPROVALS and (reader.get_vote(row) or reader.get_vote(row, AnswerValidity.waits))
+    ]
+
+
 def list_unanswered_ids(session: Session, round_id: str, at: datetime) -> list[str]:
     """Return the members to remind: those with no answer that counts or will count, unless they withdrew."""
     rows = filter_unanswered(session, round_id, at, _query_answers(session, round_id))

@@ -342,6 +342,7 @@ BODIES: Mapping[str, BodySource] = {
     "correspondence.texts": {"do": "hide", "item": ""},
     "correspondence.keep_omitted": {},
     "correspondence.link_demand": {"number": "1", "repeats": ""},
+    "correspondence.email_signatories": {"message_en": "We meet on Monday."},
     "correspondence.forward": {},
     "correspondence.cancel_embargo": {}, "correspondence.case_file": {},
     "correspondence.follow_up": {"deadline": _SOON[:10]},

@@ -1,0 +1,76 @@
+"""The page on which staff write to the signatories."""
+
+from __future__ import annotations
+
+from flask import render_template, request
+from flask.typing import ResponseReturnValue
+from flask_babel import lazy_gettext as _l
+from wtforms import BooleanField, TextAreaField
+from wtforms.validators import Length
+
+from portal import db
+from portal.core.digest import digest_of
+from portal.core.errors import Conflict, UnconfirmedPassagesError, ValidationError
+from portal.core.i18n.messages import LANGUAGES
+from portal.core.permissions import Permission
+from portal.correspondence import signatory_email
+from portal.correspondence.views.base import bp
+from portal.notifications import mailer
+from portal.notifications.content.rendering import render_email
+from portal.web.access import route
+from portal.web.context import current_actor, current_language
+from portal.web.forms import Form
+from portal.web.layout import LANGUAGE_NAMES
+from portal.web.mail_notices import describe_sending
+from portal.web.responses import flash_and_redirect
+
+
+class _MessageForm(Form):
+    """A message to the signatories, with a ``message_<tag>`` field for each language of the portal."""
+
+    to_unanswered = BooleanField(_l("Also email the companies that have not answered"))
+    to_supporters = BooleanField(_l("Also email supporters"))
+
+
+for _tag, _name in LANGUAGE_NAMES.items():
+    _field = TextAreaField(_l("Message (%(language)s)", language=_name), [Length(max=8_000)])
+    setattr(_MessageForm, f"message_{_tag}", _field)
+
+
+@route(bp, "/campaigns/<campaign_id>/signatories/email", Permission.round_remind, methods=("GET", "POST"))
+def email_signatories(campaign_id: str) -> ResponseReturnValue:
+    """Preview a message, or send it if ``send`` is the digest of the entries that were previewed."""
+    act, form = current_actor(), _MessageForm()
+    fields = {tag: form[f"message_{tag}"] for tag in sorted(LANGUAGES, key=current_language().__ne__)}
+    texts = {tag: field.data or "" for tag, field in fields.items()} if form.validate_on_submit() else {}
+    message = signatory_email.SignatoryMessage(texts, form.to_unanswered.data, form.to_supporters.data)
+    digest = digest_of(vars(message))
+    if request.method == "POST" and not form.errors:
+        with form.catch_errors(ValidationError, Conflict, excluding=UnconfirmedPassagesError):
+            signatory_email.require_text(message)
+            if request.form.get("send") == digest:
+                count = db.run(signatory_email.send_message, act, campaign_id=campaign_id, message=message)
+                confirmation = describe_sending(signatory_email.describe_count(count))
+                return flash_and_redirect(confirmation, "desk.status", campaign_id=campaign_id)
+    mailing = db.read(signatory_email.preview_message, act, campaign_id=campaign_id, message=message)
+    mail, previews = mailer.refresh_mailer(), {}
+    for email in mailing.emails if mailing.context["texts"] else ():
+        if (language := email.reader.language) not in previews:
+            values = {
+                **email.context,
+                "member": email.reader.member_names,
+                "reader": email.reader.person_name,
+            }
+            previews[language] = render_email(
+                signatory_email.TEMPLATE, language, values, mail, branding=mail.branding()
+            )
+    page = render_template(
+        "correspondence/email_signatories.html",
+        campaign_id=campaign_id,
+        form=form,
+        fields=fields.values(),
+        mailing=mailing,
+        previews=previews,
+        digest=digest,
+    )
+    return page, form.status_code

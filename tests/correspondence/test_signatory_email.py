@@ -1,0 +1,199 @@
+"""Staff's message to the signatories. In the issued letter, companies 0 to 2 signed, and 1 is not public."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+import lxml.html
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.errors import Conflict, UnconfirmedPassagesError, ValidationError
+from portal.core.permissions import Role
+from portal.correspondence.chronology import get_chronology
+from portal.correspondence.escalation.service import start_follow_up_letter
+from portal.correspondence.signatory_email import TEMPLATE, SignatoryMessage, send_message
+from portal.drafting.imports.reader import import_text
+from portal.members.registry.membership import set_has_left
+from portal.notifications import mailer, outbox
+from portal.notifications.content.rendering import render_email
+from portal.notifications.models import Message, MessageState
+from portal.sending.service import create_letter
+from tests.signoffs.requests.helpers import EMAIL, open_vote, send_request
+from tests.signoffs.scenario import CONSENTS
+from tests.support.queued_mail import list_mail
+from tests.support.scenarios.mixed_signers import send_to_mixed_signers
+from tests.support.scenarios.office import LETTER
+from tests.support.scenarios.sign_on_desk import Desk
+from tests.support.scenarios.unticking import FOUR, Unticking
+
+TEXTS = {"en": "We meet on Monday.", "ja": "月曜日に会合を開きます。"}
+
+
+def send(staff, campaign_id, texts=TEXTS, **options):
+    return db.run(send_message, staff, campaign_id=campaign_id, message=SignatoryMessage(texts, **options))
+
+
+def list_companies():
+    return sorted({context["member"]["en"] for _, context in list_mail(TEMPLATE)})
+
+
+def name(*numbers):
+    return [f"Company {number}, Inc." for number in numbers]
+
+
+def read_emails():
+    query = sa.select(Message.recipient, Message.language, Message.context).filter_by(template=TEMPLATE)
+    return {
+        to: "\n".join(render_email(TEMPLATE, language, context, mailer.get_mailer()))
+        for to, language, context in db.fetch(lambda session: session.execute(query).all())
+    }
+
+
+def test_only_current_signatories_are_emailed_and_no_email_shows_another_company(issued):
+    scenario = issued.scenario
+    scenario.withdraw(2)
+    assert send(scenario.staff, scenario.campaign_id, to_unanswered=True) == 2
+    assert list_companies() == name(0, 1)
+    for text in read_emails().values():
+        assert sum(company in text for company in name(*range(6))) == 1
+        assert "@" not in text.replace("office@fca.example", "")
+    for act, expected in ((scenario.staff, 1), (issued.member(0), 0)):
+        case = db.read(get_chronology, act, campaign_id=scenario.campaign_id, zone="UTC")
+        assert sum(TEXTS["en"] in str(event.details) for event in case.events) == expected
+
+
+def test_open_round_emails_signed_and_optionally_unanswered_companies(database, make_scenario):
+    scenario = make_scenario(8)
+    staff, ids = scenario.staff, scenario.member_ids
+    scenario.open()
+    for member in (0, 1, 2, 3):
+        scenario.sign(member, consents={**CONSENTS, "listing": "withheld"})
+    scenario.withdraw(1)
+    db.run(set_has_left, staff, member_ids=[ids[2]], has_left=True)
+    leaver = replace(scenario.signatories[ids[3]], roles=frozenset({Role.manager, Role.signatory}))
+    db.run(campaigns.end_participation, leaver, campaign_id=scenario.campaign_id, member_id=ids[3])
+    scenario.sign(4, "decline", reason="No.")
+    scenario.sign(5, "abstain")
+    assert send(staff, scenario.campaign_id) == 1
+    assert list_companies() == name(0)
+    assert send(staff, scenario.campaign_id, to_unanswered=True) == 2
+    assert list_companies() == name(0, 6, 7)
+    with pytest.raises(Conflict):
+        send(staff, scenario.campaign_id, to_unanswered=True)
+    assert send(replace(staff, at=staff.at + timedelta(days=1)), scenario.campaign_id) == 1
+
+
+@pytest.mark.variation
+def test_open_supplement_adds_its_signatories(issued):
+    scenario = issued.scenario
+    issued.start_supplement()
+    scenario.open("1")
+    scenario.sign(3, consents={**CONSENTS, "listing": "withheld"})
+    assert send(scenario.staff, scenario.campaign_id) == 4
+    assert list_companies() == name(0, 1, 2, 3)
+
+
+@pytest.mark.variation
+def test_signatory_that_declines_the_follow_up_gets_none(issued):
+    scenario = issued.scenario
+    day = scenario.staff.at.date()
+    scenario.letter_id = issued.run(start_follow_up_letter, deadline=day + timedelta(days=60), today=day).id
+    scenario.publish()
+    scenario.open("1")
+    scenario.sign(0, "decline", at=scenario.staff.at + timedelta(hours=1))
+    send(scenario.staff, scenario.campaign_id)
+    assert list_companies() == name(1, 2)
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("is_issued", [False, True])
+def test_supporters_are_emailed_only_if_ticked(request, is_issued):
+    letter = Unticking(request)
+    desk = Desk(letter.office)
+    desk.accept(desk.ask("Nova"))
+    desk.issue(letter.app) if is_issued else desk.close()
+    send(letter.staff, desk.round.campaign_id)
+    assert list_companies() == ["Acme, Inc."]
+    assert send(letter.staff, desk.round.campaign_id, to_supporters=True) == 1
+    assert list_companies() == ["Acme, Inc.", "Nova"]
+
+
+@pytest.mark.variation
+def test_copied_colleague_is_emailed_but_not_a_removed_or_disabled_signer(request):
+    office = Unticking(request).office
+    send(office.staff, send_to_mixed_signers(office).campaign_id, to_unanswered=True)
+    addresses = read_emails().keys()
+    assert {"pat@copied.example", "omar@copied.example"} <= addresses
+    assert addresses.isdisjoint(f"pat@{key}.example" for key in ("left", "revoked", "disabled", "supporter"))
+
+
+@pytest.mark.variation
+def test_replaced_signer_gets_none(database, make_scenario):
+    scenario = make_scenario(3)
+    open_vote(scenario)
+    send_request(scenario, "former@company.example")
+    send_request(scenario)
+    send(scenario.staff, scenario.campaign_id, to_unanswered=True)
+    assert read_emails().keys() & {EMAIL, "former@company.example"} == {EMAIL}
+
+
+@pytest.mark.variation
+def test_company_that_is_no_longer_asked_gets_none(request):
+    letter = Unticking(request)
+    letter.circulate()
+    letter.send(letter.save_signers({"Acme, Inc.": False}))
+    assert send(letter.staff, letter.round.campaign_id, to_unanswered=True) == 3
+    assert "jane@acme.example" not in read_emails()
+
+
+def test_withheld_name_stops_the_message_until_staff_keep_it(issued):
+    staff, campaign_id = issued.scenario.staff, issued.scenario.campaign_id
+    texts = {"en": "We meet.", "ja": "Company 1, Inc. が主催します。"}
+    with pytest.raises(UnconfirmedPassagesError) as caught:
+        send(replace(staff, is_interactive=True), campaign_id, texts)
+    assert not list_mail(TEMPLATE)
+    kept = frozenset(problem.digest for problem in caught.value.problems)
+    assert send(replace(staff, is_interactive=True, kept_passages=kept), campaign_id, texts) == 3
+
+
+@pytest.mark.variation
+def test_addresses_expire_with_the_outbox_and_the_record_has_none(issued):
+    staff, campaign_id = issued.scenario.staff, issued.scenario.campaign_id
+    with pytest.raises(ValidationError):
+        send(staff, campaign_id, {"en": " "})
+    send(staff, campaign_id)
+    with db.transaction() as session:
+        session.execute(sa.update(Message).values(state=MessageState.sent, secret=None))
+        outbox.purge_expired_messages(session, before=staff.at + timedelta(days=1))
+    assert not list_mail(TEMPLATE)
+    events = db.read(get_chronology, staff, campaign_id=campaign_id, zone="UTC").events
+    (text,) = (event.details[0] for event in events if event.kind == "note")
+    assert text == "\n\n".join(["Message sent to 3 companies.", *TEXTS.values()])
+
+
+@pytest.mark.parametrize("is_statement", [False, pytest.param(True, marks=pytest.mark.variation)])
+def test_page_previews_sends_once_in_each_language_and_records(request, is_statement):
+    letter = Unticking(request)
+    office, client = letter.office, letter.client
+    if is_statement:
+        imported = import_text(LETTER, markdown=True)
+        office.letter = db.run(create_letter, office.staff, addressee={"names": {}}, imported=imported)
+    status = lxml.html.fromstring(client.get(f"/rounds/{office.send(FOUR).id}").text)
+    (path,) = status.xpath("//a[.='Email the signatories']/@href")
+    data = {"message_en": TEXTS["en"], "message_ja": TEXTS["ja"], "to_unanswered": "y"}
+    data["csrf_token"] = status.xpath("//input[@name='csrf_token']/@value")[0]
+    preview = client.post(path, data=data).text
+    assert all(text in preview for text in ("will go to 4 companies", "Kind regards", "山田 太郎 様"))
+    (data["send"],) = lxml.html.fromstring(preview).xpath("//button[@name='send']/@value")
+    assert client.post(path, data=data | {"message_en": "Edited since the preview."}).status_code == 200
+    assert not list_mail(TEMPLATE)
+    assert client.post(path, data=data).status_code == 303
+    assert "Nothing was sent" in client.post(path, data=data).text
+    emails = read_emails()
+    assert len(list_mail(TEMPLATE)) == 4
+    for address, language in (("jane@acme.example", "en"), ("yamada@aozora.example", "ja")):
+        assert [key for key, text in TEXTS.items() if text in emails[address]] == [language]
+    (tab,) = lxml.html.fromstring(client.get(path).text).xpath("//a[.='Correspondence']/@href")
+    assert TEXTS["en"] in client.get(tab).text
