@@ -10,7 +10,7 @@ from wtforms.validators import Length
 
 from portal import db
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, UnconfirmedPassagesError, ValidationError
+from portal.core.errors import Conflict, ValidationError
 from portal.core.i18n.messages import LANGUAGES
 from portal.core.permissions import Permission
 from portal.correspondence import signatory_email
@@ -46,7 +46,7 @@ def email_signatories(campaign_id: str) -> ResponseReturnValue:
     message = signatory_email.SignatoryMessage(texts, form.to_unanswered.data, form.to_supporters.data)
     digest = digest_of(vars(message))
     if request.method == "POST" and not form.errors:
-        with form.catch_errors(ValidationError, Conflict, excluding=UnconfirmedPassagesError):
+        with form.catch_errors(ValidationError, Conflict):
             signatory_email.require_text(message)
             if request.form.get("send") == digest:
                 count = db.run(signatory_email.send_message, act, campaign_id=campaign_id, message=message)
