@@ -99,6 +99,7 @@ EMAILS: Final[Mapping[str, _Email]] = {
     "signoffs/withdrawn_early": _Email(msg("Signature withdrawn before issue"), needs_account=True),
     "signoffs/answered": _Email(msg("Reply to a reservation")),
     "signoffs/correction": _Email(msg("Correction proposed"), needs_account=True),
+    "signoffs/changes_requested": _Email(msg("Changes requested by an officer"), needs_account=True),
     "signoffs/corrected": _Email(msg("Text corrected"), is_copied=True),
     "signoffs/objected": _Email(msg("Objection to a correction"), needs_account=True),
     "signoffs/carried": _Email(msg("Letter approved"), once_per_round=True),
@@ -119,7 +120,7 @@ EMAILS: Final[Mapping[str, _Email]] = {
     "signoffs/quorum_lost": _Email(msg("Quorum no longer met"), needs_account=True, once_per_round=True),
     "letters/issued": _Email(msg("Letter issued"), is_copied=True),
     "letters/exhibit_withheld": _Email(msg("Exhibit withheld before publication"), needs_account=True),
-    "letters/name_removed": _Email(msg("Name removed before publication"), needs_account=True),
+    "letters/name_removed": _Email(msg("Name removed from the public page"), needs_account=True),
     "letters/published": _Email(msg("Letter published")),
     "letters/withdrawn": _Email(msg("Letter withdrawn"), is_copied=True),
     "identity/reset": _Email(

@@ -112,11 +112,11 @@ def request_changes(session: Session, act: Actor, row: Round, reason: str) -> No
     emails.notify_staff(
         session,
         act,
-        template="signoffs/correction",
+        template="signoffs/changes_requested",
         round_=view,
         roles=(Role.case_manager,),
         about=f"{view.reopenings}:{digest_of(reason)[-16:]}",
-        context={"person": act.person_name, "reason": reason, "is_from_officer": True},
+        context={"person": act.person_name, "reason": reason},
     )
 
 
