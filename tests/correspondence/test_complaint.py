@@ -56,6 +56,20 @@ def test_shorter_translation_neither_cuts_nor_borrows_from_the_other_language():
 @pytest.mark.parametrize(
     ("source", "expected"),
     [
+        ("Fees rose.|Please reply by February 5, 2027.", "“Fees rose.”"),
+        ("Fees rose. Please respond in writing by 5 May.", "“Fees rose.”"),
+        ("You did not reply by 5 May.", "“You did not reply by 5 May.”"),
+        ("料金が倍になりました。2月5日までにご回答ください。", "“料金が倍になりました。”"),
+    ],
+)
+def test_request_for_a_reply_is_not_quoted(source, expected):
+    letter = import_text(source.replace("|", "\n\n"), markdown=True).to_document("Fees")
+    assert quote(letter.as_json()) == expected
+
+
+@pytest.mark.parametrize(
+    ("source", "expected"),
+    [
         (
             "料金が倍になりました。つきましては、次のとおり求めます。|1. 撤回すること",
             "“料金が倍になりました。”",

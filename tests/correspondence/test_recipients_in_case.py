@@ -69,7 +69,20 @@ def test_follow_up_and_drafts_ignore_a_related_letter_to_another_organization(ap
         text = documents.render_document_text(draft, "en")
         assert issued.letter.reference in text
         assert related.reference not in text
-    assert issued.issue_follow_up().editions[0].projection["addressee"] == first
+
+    staff, path = client_of(app, issued.scenario.staff), f"/campaigns/{issued.scenario.campaign_id}/next"
+    page = staff.get(path).text
+    assert f"/issues/{issued.letter.id}/follow-up" in page
+    assert f"/issues/{related.id}/" not in page
+    assert f'{path}?letter={related.id}">Next steps for the letter to {MINISTRY}' in page
+    page = staff.get(f"{path}?letter={related.id}").text
+    assert f"<dd>{MINISTRY}</dd>" in page
+    assert f"/issues/{related.id}/follow-up" in page
+    assert "Repeats the outstanding demands" not in page
+
+    follow_up = issued.issue_follow_up()
+    assert follow_up.editions[0].projection["addressee"] == first
+    assert f"/issues/{follow_up.id}/prepared/regulator" in staff.get(path).text
 
 
 @pytest.mark.parametrize(

@@ -25,10 +25,12 @@ _GREETING: Final = compile_lazily(
 _ASIDES: Final = compile_lazily(
     r"(?: Please let us know if we are mistaken\.|誤りがございましたら、お知らせください。"
     r"| If you dispute any of these facts, [^.]*\.|これらの事実を争われる場合には、[^。]*。"
+    r"|(?:^|(?<=\.) )Please (?:reply|respond)(?: in writing)? by [^.]*\."
+    r"|(?:^|(?<=。))(?:つきましては、)?[^。、]*までに、?(?:書面(?:で|にて))?ご(?:回答|返信)ください。"
     r"|^Annex [^.]*\. The examples given are not exhaustive\."
     r"|^証拠は、[^。]*。なお、事例はこれらに限られません。)$"
 )
-"""The template's invitation to correct a fact and its pointer to the annex. Only the recipient needs them."""
+"""What only the recipient needs: an invitation to correct a fact, a reply date, a pointer to the annex."""
 _LEAD_IN: Final = compile_lazily(
     r"(?:[:：]|\b(?:as follows|the following(?! (?:day|week|month|year))[^.]{0,80}|below)\."
     r"|(?:下記|(?<![\d一-鿿％%])(?:以下|次)の(?:とおり|通り|よう|各|[\d一二三四五六七八九]|事項|点|理由|措置|対応|要[望請求]))"

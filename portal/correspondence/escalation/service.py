@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import replace
 from datetime import date
-from typing import Any
 
 from sqlalchemy.orm import Session
 
@@ -19,8 +17,9 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import service
 from portal.correspondence.case_demands import compute_case_status
-from portal.correspondence.chronology import Chronology, get_chronology
+from portal.correspondence.chronology import get_chronology
 from portal.correspondence.demand_status import Assessment
+from portal.correspondence.dto import CorrespondenceView, IssueCorrespondence
 from portal.correspondence.escalation import documents, mandates
 from portal.correspondence.escalation.follow_up import build_follow_up_letter
 from portal.correspondence.escalation.suggestions import EscalationStep
@@ -119,7 +118,10 @@ def _load_case(
     letters.require_in_force(issue)
     zone = zone or members.get_association(session).settings.get("timezone") or Settings.timezone
     chronology = get_chronology(session, act, campaign_id=issue.campaign_id, zone=zone, today=today)
-    chronology = _limit_to_recipient(chronology, case.letter["addressee"], today)
+    view = limit_to_recipient(chronology.view, issue, today)
+    own = {entry.issue.id for entry in view.issues}
+    events = tuple(event for event in chronology.events if not event.issue or event.issue.id in own)
+    chronology = replace(chronology, view=view, events=events)
     in_force = [
         _load_letter(session, act, entry.issue.id)
         for entry in chronology.view.issues
@@ -135,28 +137,42 @@ def _load_case(
     )
 
 
-def _limit_to_recipient(chronology: Chronology, addressee: Mapping[str, Any], today: date) -> Chronology:
-    """Omit the case's letters to other organizations, with their demands and events."""
-    own = {
-        entry.issue.id: entry
-        for entry in chronology.view.issues
+def list_latest_letters(view: CorrespondenceView) -> list[IssueCorrespondence]:
+    """Return the newest letter in force to each recipient, starting with the case's first recipient."""
+    latest = {}
+    for first in view.issues:
+        if first.issue.editions and not first.issue.is_statement:
+            for entry in reversed(_list_letters_to(view, first.issue)):
+                if entry.issue.is_in_force and not entry.issue.supplements:
+                    latest[entry.issue.id] = entry
+                    break
+    return list(latest.values())
+
+
+def _list_letters_to(view: CorrespondenceView, issue: IssueView) -> list[IssueCorrespondence]:
+    """Return the letters and supplements that have the recipient of *issue*."""
+    addressee = issue.editions[0].projection["addressee"]
+    return [
+        entry
+        for entry in view.issues
         if entry.issue.editions
         and is_same_or_respelled(entry.issue.editions[0].projection["addressee"], addressee)
-    }
+    ]
+
+
+def limit_to_recipient(view: CorrespondenceView, issue: IssueView, today: date) -> CorrespondenceView:
+    """Omit the letters whose recipient is not that of *issue*, with their demands."""
+    own = {entry.issue.id: entry for entry in _list_letters_to(view, issue)}
     responses = [response for entry in own.values() for response in entry.responses]
     responses.sort(key=lambda response: response.received_at)
     demands = []
-    for status in chronology.view.demands:
+    for status in view.demands:
         mentions = [mention for mention in status.mentions if mention.issue.id in own]
         if len(mentions) == len(status.mentions):
             demands.append(status)
         elif any(mention.issue.is_in_force for mention in mentions):
             demands.append(compute_case_status(mentions, responses, today))
-    return replace(
-        chronology,
-        view=replace(chronology.view, issues=tuple(own.values()), demands=tuple(demands)),
-        events=tuple(event for event in chronology.events if not event.issue or event.issue.id in own),
-    )
+    return replace(view, issues=tuple(own.values()), demands=tuple(demands))
 
 
 def _load_letter(session: Session, act: Actor, issue_id: str) -> documents.EscalationCase:

@@ -30,20 +30,23 @@ from portal.web.responses import flash_and_redirect, flash_problem, make_downloa
 
 @route(bp, "/campaigns/<campaign_id>/next", Permission.record_read)
 def steps(campaign_id: str) -> ResponseReturnValue:
-    """Show the escalation options for the newest letter that is in force, ignoring supplements."""
-    act = current_actor()
+    """Show the escalation options for the case's first recipient, or for that of ``?letter=``."""
+    act, today = current_actor(), get_association_date()
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
-    view = db.read(service.get_correspondence, act, campaign_id=campaign_id, today=get_association_date())
-    entries = () if campaign.is_statement else reversed(view.issues)
-    newest = next(
-        (entry for entry in entries if entry.issue.is_in_force and not entry.issue.supplements), None
-    )
+    view = db.read(service.get_correspondence, act, campaign_id=campaign_id, today=today)
+    latest = [] if campaign.is_statement else escalation.list_latest_letters(view)
+    requested = [entry for entry in latest if entry.issue.id == request.args.get("letter")]
+    last = next(iter(requested or latest), None)
+    demands = escalation.limit_to_recipient(view, last.issue, today).demands if last else ()
     return render_template(
         "correspondence/steps.html",
         campaign=campaign,
-        last=newest,
-        why=suggest_escalation_steps(campaign.stage, view.demands),
-        demands=view.demands,
+        last=last,
+        recipients={
+            entry.issue.id: entry.issue.editions[0].projection["addressee"]["names"] for entry in latest
+        },
+        why=suggest_escalation_steps(campaign.stage, demands),
+        demands=demands,
         gate=db.read(mandates.get_negotiation_clearance, act, campaign_id=campaign_id),
     )
 
