@@ -90,7 +90,8 @@ def _measure_edge(change: TextChange, old: str, edge: int) -> int | None:
         [sentence.strip() for sentence in split_sentences(source)] or [""]
         for source in (old, head + change.text + tail)
     )
-    if before[edge] == after[edge]:
+    is_rewritten = not re.search(r"\w", head + tail)  # Like a paragraph that is deleted and another added.
+    if is_rewritten or before[edge] == after[edge]:
         return None
     if len(before) != len(after) and (before[edge] in after or after[edge] in before):
         return 1 if len(after) > len(before) else -1
