@@ -252,11 +252,17 @@ def _iter_staff_events(session: Session, act: Actor, view: CorrespondenceView) -
     ):
         file = Attachment(note.file_name or "file", note.file_digest) if note.file_digest else None
         is_email = log.find_entry_position(session, signatory_email.LOG_KIND, note.id) is not None
+        mailing = log.find_opening(session, signatory_email.LOG_KIND, note.id) if is_email else None
         yield CaseEvent(
             note.at,
             "note",
             msg("Email to the signatories") if is_email else msg("Staff note"),
-            (note.text,),
+            (
+                signatory_email.describe_count(mailing["content"]["payload"]["companies"])
+                if mailing
+                else None,
+                note.text,
+            ),
             (file,),
             entry_id=note.id,
             void_reason=note.void_reason,

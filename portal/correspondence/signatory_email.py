@@ -149,8 +149,7 @@ def send_message(session: Session, act: Actor, *, campaign_id: str, message: Sig
     fields = {f"message_{language}": text for language, text in texts.items()}
     require_kept(session, act, campaign_id, fields, is_public=message.to_supporters)
     email_company(session, act, TEMPLATE, mailing.emails)
-    text = "\n\n".join([describe_count(mailing.companies).render(act.language), *texts.values()])
-    note = CaseNote(id=new_id(), campaign_id=campaign_id, at=act.at, text=text)
+    note = CaseNote(id=new_id(), campaign_id=campaign_id, at=act.at, text="\n\n".join(texts.values()))
     session.add(note)
     log.append(session, act, LOG_KIND, note.id, {"campaign": campaign_id, "companies": mailing.companies})
     return mailing.companies

@@ -86,6 +86,11 @@ def test_open_round_emails_signed_and_optionally_unanswered_companies(database, 
 
 
 @pytest.mark.variation
+def test_message_keeps_its_line_breaks(issued):
+    send(issued.scenario.staff, issued.scenario.campaign_id, {"en": "Date: Monday\nPlace: Room 3"})
+    assert {"> Date: Monday\n> Place: Room 3" in text for text in read_emails().values()} == {True}
+
+
 def test_open_supplement_adds_its_signatories(issued):
     scenario = issued.scenario
     issued.start_supplement()
@@ -169,8 +174,8 @@ def test_addresses_expire_with_the_outbox_and_the_record_has_none(issued):
         outbox.purge_expired_messages(session, before=staff.at + timedelta(days=1))
     assert not list_mail(TEMPLATE)
     events = db.read(get_chronology, staff, campaign_id=campaign_id, zone="UTC").events
-    (text,) = (event.details[0] for event in events if event.kind == "note")
-    assert text == "\n\n".join(["Message sent to 3 companies.", *TEXTS.values()])
+    ((count, text),) = (event.details for event in events if event.kind == "note")
+    assert (count.render("en"), text) == ("Message sent to 3 companies.", "\n\n".join(TEXTS.values()))
 
 
 @pytest.mark.parametrize("is_statement", [False, pytest.param(True, marks=pytest.mark.variation)])

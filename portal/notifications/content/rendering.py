@@ -301,6 +301,7 @@ def _get_environment(style: DateStyle) -> jinja2.Environment:
     environment.globals.update(_=translate, gettext=translate, ngettext=translate_plural, language=language)
     environment.filters.update(
         in_language=lambda texts: _localize(texts, language),
+        lines_in_language=lambda texts: get_localized_text(texts, language),
         name_list=lambda names: _format_names(names, language),
         when=lambda iso: _format_time(iso, style),
         date=lambda iso: format_day(datetime.fromisoformat(iso).date(), style),
