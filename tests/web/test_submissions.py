@@ -33,6 +33,7 @@ WITHOUT_REDIRECT = {
     "api.webhook": "calls set_result_page",
     "api.webhooks": "calls set_result_page",
     "api.calendar": "replaces the seat's only feed",
+    "correspondence.email_signatories": "preview; sending redirects",
     "drafting.paste": "converts text",
     "drafting.upload_image": "stores a file under its digest",
     "errands.seen": "sets a flag",

@@ -124,6 +124,11 @@ def _sign(world: World, name: str = "round_id") -> Body:
     }  # fmt: skip
 
 
+def _sign_without_waiting_list(world: World) -> Body:
+    scope = {"campaign_id": _round(world).campaign_id, "member_id": world.things["own"]["member_id"]}
+    return {**_sign(world), "without_list": _read(works.get_works_list, **scope).key}
+
+
 def _record_answer(world: World) -> Body:
     return {
         **_sign(world, "heard_round_id"), "name": "Somebody", "office": "Director", "channel": "paper",
@@ -460,7 +465,7 @@ BODIES: Mapping[str, BodySource] = {
     "sending.new": {"addressee": "The Minister", "start": "template"},
     "sending.signers": {"sign_on": "y"},
     "sending.review": _send_for_signature,
-    "sending.add_signer": {"company": "Acme Ltd", "name": "Jane Smith", "email": "jane@acme.example"},
+    "sending.add_signer": {"company": "Acme Ltd", "name": "Jane Smith", "email": "jane@acme.example", "missing_name_of": "new-acme"},
     "shell.switch": {"language": "ja"},
     "policy_reports": {},
     "signoffs.abandon": {},
@@ -491,7 +496,7 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.record_withdrawal": _record_answer,
     "signoffs.void": {"reason": "The signer had no authority."},
     "signoffs.send_back": lambda world: {"back-reason": "It is another company.", "back-shown": _offline_answer_digest(world)},
-    "signoffs.sign": _sign,
+    "signoffs.sign": _sign_without_waiting_list,
     "signoffs.tighten": {"visibility": "nothing"},
     "sending.sign_on": {}, "sending.sign_on_status": {}, "sending.sign_on_link": {"do": "close"},
     "signoffs.sign_in_code": {"email": "nobody@company.example"},

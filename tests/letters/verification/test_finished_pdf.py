@@ -153,7 +153,10 @@ def test_output_is_pinned(language, digest):
     """Once layout 8 is released, a change to these digests makes genuine letters look forged."""
     projection, schedule = project(language=language)
     keys = {"layout": 8, "seal": {}, "log": {}, "commitment": ""}  # The test keys differ in each run.
-    projection = {key: value for key, value in projection.items() if key != "edition_salt"}
+    later_keys = {"edition_salt", "utc_offsets"}
+    projection = {key: value for key, value in projection.items() if key not in later_keys}
+    for entry in projection["signatories"]["named"]:
+        del entry["sort_keys"]
     schedule = write_schedule(read_schedule(schedule))  # Layout 8 has no salt.
     keys["schedule"] = {**projection["schedule"], "digest": digest_bytes(schedule)}
     assert digest_bytes(serialize_uncompressed(render(projection | keys, schedule)))[-16:] == digest

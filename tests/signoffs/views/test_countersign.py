@@ -121,7 +121,7 @@ def test_officers_default_request_for_changes_keeps_the_signatures(site, change_
     query = sa.text("SELECT DISTINCT recipient FROM message WHERE template = :template")
     sent_back, asked = (
         db.fetch(lambda session, name=name: session.scalars(query, {"template": f"signoffs/{name}"}).all())
-        for name in ("sent_back", "correction")
+        for name in ("sent_back", "changes_requested")
     )
     assert not sent_back
     assert "Change adn to and." in "".join(read_mail(asked[0]))

@@ -176,7 +176,8 @@ def copy(case: Case) -> Stage:
         person.inbox.clear()  # The links so far lead to the first case.
     letter_id = case.draft.rpartition("/")[2]
     draft = yield from case.manage(goals.START, address("/letters/new"), start="copy", copy=letter_id)
-    status = yield from signing.send(case, goals.SEND, bookmark(draft))
+    # The copy has no exhibits, though its text may cite them.
+    status = yield from signing.send(case, goals.SEND, bookmark(draft), accept_moved_annexes="y")
     for company in (*case.parts.founders[:4], case.parts.newcomer):
         yield from signing.sign(case, company)
     yield from signing.close(case, status)
