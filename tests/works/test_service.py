@@ -83,7 +83,7 @@ def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(scenario)
     assert db.run(works.confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=saved.id) == 2
     view = scenario.list(scenario.one)
     assert (view.count, view.version, view.upload) == (2, 1, None)
-    assert draft_titles(scenario, scenario.one) == [(1, "Mist"), (2, "Salt")]
+    assert draft_titles(scenario, scenario.one) == [(1, "Mist"), (3, "Salt")]
     with pytest.raises(NotFound):
         db.run(works.confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=saved.id)
 

@@ -126,7 +126,8 @@ def _sign(world: World, name: str = "round_id") -> Body:
 
 def _sign_without_waiting_list(world: World) -> Body:
     scope = {"campaign_id": _round(world).campaign_id, "member_id": world.things["own"]["member_id"]}
-    return {**_sign(world), "without_list": _read(works.get_works_list, **scope).key}
+    version = _read(works.get_works_list, **scope).version
+    return {**_sign(world), "without_list": f"{version}:{_vote_upload_id(world)}"}
 
 
 def _record_answer(world: World) -> Body:
