@@ -39,7 +39,7 @@ from portal.core.permissions import Permission
 from portal.correspondence import validators
 from portal.correspondence.dto import DeliveryView, build_delivery_view, list_failures, list_unknown_outcomes
 from portal.correspondence.earlier_addresses import EarlierAddresses, load_earlier_addresses
-from portal.correspondence.edition_files import EditionFile, list_edition_files
+from portal.correspondence.edition_files import EditionFile, list_edition_files, split_later_files
 from portal.correspondence.models import Delivery, DeliveryChannel, DeliveryState
 from portal.correspondence.service import get_correspondence_issue, hide_secret_entry, log_delivery
 from portal.drafting.text.inline import to_plain_text
@@ -102,6 +102,8 @@ class EditionEmail:
     enclosures: tuple[Enclosure, ...]
     exhibit_pdfs: tuple[EditionFile, ...]
     size_limit: int
+    withheld_exhibits: tuple[int, ...]
+    """The numbers of the enclosures outside the letter that may not go with this edition."""
 
     @property
     def room(self) -> int:
@@ -299,13 +301,16 @@ def _build_edition_email(
         if supplement.reference in addenda.active_supplements
     ]
     enclosures = tuple(_build_enclosure(one, edition) for one in (issue, *supplements))
-    files = list_edition_files(session, issue, _get_edition(issue, edition), with_later=is_sent)
+    view = _get_edition(issue, edition)
+    later, withheld = split_later_files(session, issue, view, supplements) if is_sent else ([], [])
+    files = (*list_edition_files(session, issue, view), *later)
     return EditionEmail(
         edition=edition,
         note=_build_cover_note(issue, addenda, enclosures, is_copy=is_copy, is_further=is_further),
         enclosures=enclosures,
         exhibit_pdfs=tuple(file for file in files if file.exhibit.is_pdf),
         size_limit=size_limit,
+        withheld_exhibits=tuple(withheld),
     )
 
 

@@ -11,6 +11,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns.models import Campaign, HiddenText
+from portal.campaigns.sharing import hide
 from portal.core.actor import system_actor
 from portal.core.digest import hash_token
 from portal.core.errors import ValidationError
@@ -53,6 +54,10 @@ def issue_with_exhibits(scenario, installation):
         details = {"campaign_id": scenario.campaign_id, "captured_at": scenario.staff.at, **file}
         if title == "Output":
             owner = scenario.signatories[scenario.member_ids[0]]
+            unnamed = scenario.signatories[scenario.member_ids[1]]
+            db.run(
+                offers.offer_evidence, unnamed, work="Walnut Canary", **details | {"data": b"%PDF-1.4 unused"}
+            )
             offer_id = db.run(offers.offer_evidence, owner, work="Glass Harbour", **details)
             db.run(
                 offers.accept_offer,
@@ -131,7 +136,7 @@ def office(tmp_path, database, make_scenario, transport):
     smtp = {"mail": relay.url, "mail_from": "portal@alliance.example"} if transport == "smtp" else {}
     with small_app(tmp_path, database, **smtp) as app:
         issued = run_or_restore(
-            issue_with_exhibits, make_scenario(4, officers=1), app.extensions["rensho-house"]
+            issue_with_exhibits, make_scenario(5, officers=1), app.extensions["rensho-house"]
         )
         yield Office(app, issued, relay)
     relay.stop()
@@ -234,13 +239,13 @@ def test_exhibit_that_the_edition_cannot_enclose_is_rejected(office, monkeypatch
     assert office.send()[0].exhibit_files == ()
 
 
-def add_enclosure(office, text):
+def add_enclosure(office, text, title="Addendum"):
     data = b"%PDF-1.4 added after issue"
     return db.run(
         evidence.add_exhibit,
         office.staff,
         campaign_id=office.issued.letter.campaign_id,
-        title={"en": "Addendum"},
+        title={"en": title},
         captured_at=None,
         data=data,
         file_name="addendum.pdf",
@@ -270,18 +275,64 @@ def test_further_email_ticks_forgotten_enclosure_and_offers_one_added_after_issu
     assert enclosed == [FILES["Figures"], b"%PDF-1.4 added after issue"]
 
 
-@pytest.mark.variation
-def test_later_enclosure_does_not_disclose_a_company_that_the_public_edition_omits(office):
-    named, public = (
-        {one["names"]["en"] for one in view.projection["signatories"]["named"]}
-        for view in office.issued.letter.editions
-    )
-    later = add_enclosure(office, f"{min(named - public)} has signed.")
+def is_offered(office, exhibit, edition):
+    """Return whether Write again offers the exhibit unticked. Otherwise the page must say why not."""
+    page = office.open(f"/send?again=1&edition={edition}")
+    boxes = page.xpath(f"//input[@name='exhibits'][@value='{exhibit.number}'][not(@checked)]")
+    assert (f"Exhibit {exhibit.number} is not offered" in page.text_content()) != bool(boxes)
+    return bool(boxes)
+
+
+def test_hidden_later_enclosure_goes_only_with_an_edition_that_shows_its_names(office):
+    later = add_enclosure(office, "Company 1 has signed.")
     office.send()
+    assert is_offered(office, later, "addressee")
+    assert not is_offered(office, later, "public")
     (form,) = office.open("/send?again=1").xpath("//main//form")
     data = {**dict(form.form_values()), "cc": CC, "exhibits": [later.number]}
-    assert office.client.post(f"{office.path}/send?again=1", data=data).status_code == 422
+    assert office.client.post(f"{office.path}/send?again=1&edition=public", data=data).status_code != 303
+    assert office.client.post(f"{office.path}/send?again=1", data=data).status_code == 303
+    deliveries = office.issued.run(service.get_issue_correspondence, today=office.staff.at.date()).deliveries
+    sent = {one.to_text: [file.digest for file in one.exhibit_files] for one in deliveries if one.is_further}
+    assert sent == {TO: [later.sha256], CC: []}
+
+
+def test_later_enclosure_with_a_name_that_the_recipient_lacks_is_not_offered(office):
+    office.issued.issue_supplement(4)
+    later = add_enclosure(office, "Company 1 has signed. So has Company 4.")
+    office.send()
+    assert not is_offered(office, later, "addressee")
+    message = LetterEmail([TO], exhibits=[later.number])
+    with pytest.raises(ValidationError):
+        office.issued.run(
+            letter_email.send_letter, email=message, house=office.issued.installation, again=True
+        )
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    ("title", "text"),
+    [
+        ("Company 1", None),
+        ("Addendum", "Company 1 has signed."),
+        ("Company 1", "It publishes “Walnut Canary”."),
+    ],
+    ids=["unsearched file", "hidden without a secret", "withheld title"],
+)
+def test_hidden_later_enclosure_is_not_offered_in_doubt(office, title, text):
+    later = add_enclosure(office, text, title)
+    db.run(lambda session, _act: hide(session, later.campaign_id, title), office.staff)
+    office.send()
+    assert not is_offered(office, later, "addressee")
+
+
+@pytest.mark.variation
+def test_shared_later_enclosure_asks_before_it_goes_with_the_public_edition(office):
+    later = add_enclosure(office, "Company 1 has signed.")
+    office.send()
     office.execute(sa.delete(HiddenText))
+    (form,) = office.open("/send?again=1").xpath("//main//form")
+    data = {**dict(form.form_values()), "cc": CC, "exhibits": [later.number]}
     asked = office.client.post(f"{office.path}/send?again=1", data=data)
     assert (asked.status_code, "has signed." in asked.text) == (422, True)
 

@@ -76,8 +76,8 @@ def load_edition_terms(
     full, works = letter
     secret = {*list_terms(session, campaign_id, edition=edition.value)[0]}
     texts = {term.text for term in secret}
-    shown = {term for earlier in sealed for term in _iter_shown(earlier, edition) if term.text not in texts}
-    shown.update(_iter_shown(letter, edition))
+    shown = {term for earlier in sealed for term in iter_shown(earlier, edition) if term.text not in texts}
+    shown.update(iter_shown(letter, edition))
     # The list that a company signed may withhold more than its latest one.
     secret.update(
         Term(title, True, frozenset(work.owners))
@@ -122,7 +122,7 @@ def _find_narrowed(secret: set[Term], edition: EditionKind, letters: Sequence[Le
         if one["consent"] not in visible and "agreed" not in one
     }
     withheld = {title for work in works if work.consent not in visible for title in work.all_titles}
-    shown = {term.text for earlier in letters for term in _iter_shown(earlier, edition)}
+    shown = {term.text for earlier in letters for term in iter_shown(earlier, edition)}
     return {
         term
         for term in secret
@@ -149,7 +149,8 @@ def _list_blanked(full: Mapping[str, Any], edition: EditionKind) -> list[Mapping
     return [exhibit for exhibit in full["exhibits"] if exhibit["number"] in numbers]
 
 
-def _iter_shown(letter: Letter, edition: EditionKind) -> Iterator[Term]:
+def iter_shown(letter: Letter, edition: EditionKind) -> Iterator[Term]:
+    """Yield the names and titles that *edition* shows."""
     content = get_hidden_content(letter[0], edition, letter[1])
     yield from map(Term, content.parties)
     for member in content.visible_members:
