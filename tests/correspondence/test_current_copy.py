@@ -1,7 +1,9 @@
 """The unsealed copy with today's signatories, and the public page that offers it."""
 
+import io
 import random
 import re
+import zipfile
 from dataclasses import replace
 
 import lxml.html
@@ -236,6 +238,29 @@ def test_late_signer_gets_letter_supplement_and_copy(app, make_scenario):
         assert find_companies(read_pdf(signer.get(find_link(signer, page, label)))) == companies
     scenario.withdraw(2)
     assert app.test_client().get(path).status_code == 404
+
+
+@pytest.mark.integration
+def test_removed_name_makes_the_copy_the_main_download_and_is_noted_before_sending(app_and_letter):
+    app, issued = app_and_letter
+    path, letter, visitor = publish(issued), issued.letter, app.test_client()
+    staff, signer = client_of(app, issued.scenario.staff), client_of(app, issued.member(2))
+    forms = [f"/issues/{letter.id}/{page}" for page in ("send?edition=public", "deliveries/new")]
+    assert not any("still shows any name" in staff.get(url).text for url in forms)
+    issued.run(supplements.withdraw_name, issued.member(0))
+    assert all("still shows any name" in staff.get(url).text for url in forms)
+    for client, url in (
+        (staff, f"/rounds/{letter.round_id}"),
+        (signer, f"/rounds/{letter.round_id}/sign"),
+        (signer, f"/issues/{letter.id}"),
+    ):
+        assert find_companies(read_pdf(client.get(find_link(client, url, "Download")))) == {2}
+        assert find_link(client, url, "Sealed original").endswith("/public/letter.pdf")
+    page = lxml.html.fromstring(signer.get(f"/rounds/{letter.round_id}/sign").text)
+    assert page.xpath("//main//a[@class='btn']/@href") == [f"/issues/{letter.id}/public/current.pdf"]
+    with zipfile.ZipFile(io.BytesIO(visitor.get(f"{path}/press-kit.zip").data)) as kit:
+        assert kit.read(f"{letter.reference}.current.pdf") == visitor.get(f"{path}/current.pdf").data
+        assert kit.read(f"{letter.reference}.public.pdf") == visitor.get(f"{path}/letter.public.pdf").data
 
 
 @pytest.mark.integration

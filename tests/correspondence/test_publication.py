@@ -15,6 +15,7 @@ from portal.identity.rate_limits import LIMITS
 from portal.letters import embargo
 from portal.letters import service as letters
 from tests.application.small_app import client_of
+from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.scenario import AT
 
 HOUR = timedelta(hours=1)
@@ -78,7 +79,8 @@ def test_press_kit_names_only_the_members_of_the_public_edition(app_and_letter):
         statement = kit[f"statement.{language}.txt"].decode()
         assert "\n".join(names) in statement
         assert count in statement
-    everything = b"".join(kit.values()).decode()
+    copy_text = extract_pdf_text(kit.pop(f"{reference}.short.pdf"))
+    everything = b"".join(kit.values()).decode() + copy_text
     assert [n for n in range(6) if f"Company {n}" in everything or f"第{n}社" in everything] == [0, 2]
 
 

@@ -1,5 +1,7 @@
 """The copy without annexes that is offered while a letter's signatories are as sealed."""
 
+import io
+import zipfile
 from types import SimpleNamespace
 
 import lxml.html
@@ -66,6 +68,8 @@ def test_short_copy_is_the_second_download_and_has_only_public_text(app):
     assert visitor.get(f"{public}/current.pdf").status_code == 404
     db.run(letters.publish_issue, case.staff, issue_id=issue.id, confirmed=True)
     copies += [download_short_copy(signer, f"{status}/sign"), download_short_copy(visitor, public)]
+    with zipfile.ZipFile(io.BytesIO(visitor.get(f"{public}/press-kit.zip").data)) as kit:
+        assert kit.read(f"{issue.reference}.short.pdf") == copies[-1]
     for copy in copies:
         text = " ".join(extract_pdf_text(copy, "-raw").split())
         assert "Unsealed copy of" in text

@@ -23,6 +23,7 @@ from portal.drafting.text.inline import escape_inline
 from portal.drafting.tracked_requests import mark_demands
 from portal.letters import service as letters
 from portal.letters.bundles import archive
+from portal.letters.current_copy import CopyKind
 from portal.letters.dto import IssueView, PublicLetterPage
 from portal.letters.installation import Installation
 from portal.letters.press_text import PressText, drop_withheld_lines, find_press_text
@@ -232,12 +233,14 @@ def build_press_kit(
     page: PublicLetterPage,
     house: Installation,
     draft: PressText | None = None,
+    copy: tuple[CopyKind, bytes] | None = None,
 ) -> bytes:
     """Build the press kit as a ZIP file.
 
     It holds the statement and the signatories' names (one per line) in each language, and the sealed PDF and
     record of the letter and each published supplement. Raise `Conflict` if the letter is no longer in force.
     If staff left the statement out, its file holds only the embargo notice, if any.
+    *copy* is the kind and PDF of the unsealed copy that the public page offers.
     """
     letters.require_in_force(page.issue)
     text = load_press_text(session, page, draft)
@@ -253,6 +256,9 @@ def build_press_kit(
         ):
             paths[f"statement.{language}.txt"] = content.encode
         paths[f"signatories.{language}.txt"] = names.encode
+    if copy:
+        kind, pdf = copy
+        paths[f"{archive.sanitize_file_name(page.issue.reference)}.{kind}.pdf"] = lambda: pdf
     supplements = [
         letters.get_public_letter(session, reference) for reference in page.sequel.active_supplements
     ]

@@ -30,6 +30,7 @@ from portal.correspondence.views.base import (
 from portal.identity import service as identity
 from portal.letters.dto import IssueView
 from portal.letters.record.schema import EditionKind
+from portal.letters.register.case_names import list_removed_ids
 from portal.notifications import mailer
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
@@ -119,6 +120,7 @@ def send(issue_id: str) -> ResponseReturnValue:
         page = render_template(
             "correspondence/send.html",
             draft=draft,
+            has_removed_names=bool(db.fetch(list_removed_ids, draft.issue.campaign_id)),
             form=form,
             problems=result.problems,
             mail=mail,
@@ -173,7 +175,12 @@ def prepare(issue_id: str) -> ResponseReturnValue:
         return result
     files = {view.edition: db.fetch(list_edition_files, issue, view) for view in issue.editions}
     page = render_template(
-        "correspondence/record.html", form=form, issue=issue, files=files, problems=result.problems
+        "correspondence/record.html",
+        form=form,
+        issue=issue,
+        files=files,
+        has_removed_names=bool(db.fetch(list_removed_ids, issue.campaign_id)),
+        problems=result.problems,
     )
     return page, result.status
 

@@ -162,7 +162,7 @@ def press_statement(reference: str) -> ResponseReturnValue:
 
 @public(bp, "/letters/<reference>/press-kit.zip")
 def press_kit(reference: str) -> ResponseReturnValue:
-    """Download the press kit: the statement, the signatories' names and the sealed letter."""
+    """Download the press kit: the statement, the signatories' names, the sealed letter and any copy."""
     page = _get_published_letter(reference)
     count_verification(current_actor(), "press-kit")
     return _send_press_kit(_choose_press_letter(page))
@@ -277,7 +277,8 @@ def _choose_press_letter(page: PublicLetterPage) -> PublicLetterPage:
 
 
 def _send_press_kit(page: PublicLetterPage, draft: press_text.PressText | None = None) -> ResponseReturnValue:
-    data = db.read(
-        press.build_press_kit, current_actor(), page=page, house=current_installation(), draft=draft
-    )
+    act, house = current_actor(), current_installation()
+    found = db.read(current_copy.find_copy_for, act, issue_id=page.issue.id)
+    copy = (found.kind, current_copy.render_copy(found, house.files.get)[0]) if found else None
+    data = db.read(press.build_press_kit, act, page=page, house=house, draft=draft, copy=copy)
     return make_download_response(data, f"{page.issue.reference}.press-kit.zip", "application/zip")
