@@ -198,6 +198,8 @@ def build_draft(
         subject=multilingual_message(record["subject"]),
         reference=issue.reference,
     )
+    if issue.supplements:
+        subject = msg("Supplement: %(subject)s", subject=subject)
     if is_further:
         subject = msg("Further to our letter: %(subject)s", subject=subject)
     addresses = load_earlier_addresses(session, issue)

@@ -368,6 +368,7 @@ def test_supplement_is_proposed_only_to_the_addresses_that_got_its_letter(office
     follow_up = office.issued.issue_follow_up()
     office.send(TO, "chief@recipient.example", cc=["desk@ministry.example"], issue_id=follow_up.id)
     form = office.open_form(f"/issues/{office.issued.issue_supplement(3).id}/send")
+    assert form["subject"].startswith(("Supplement: ", "【追補】"))
     assert (form["to"], form["cc"]) == (TO, CC)
 
 
