@@ -186,8 +186,9 @@ def test_oidc_tokens_and_secret_are_absent_from_pages_cookies_and_database(world
         for table in db.Base.metadata.sorted_tables:
             contents.append(repr(connection.execute(sa.select(table)).all()))
     combined = "\n".join(contents)
-    for secret in ("at-very-secret", "eyJ", "s:ecret/with+signs"):
+    for secret in ("at-very-secret", "s:ecret/with+signs"):
         assert secret not in combined
+    assert not re.search(r"eyJ[\w-]{10}", combined)  # A JWT. Its first three letters occur in random bytes.
 
 
 @pytest.mark.variation
