@@ -49,16 +49,20 @@ def list_edition_files(session: Session, issue: IssueView, edition: EditionView)
 
 def split_later_files(
     session: Session, issue: IssueView, edition: EditionView, supplements: Sequence[IssueView]
-) -> tuple[list[EditionFile], list[int]]:
+) -> tuple[list[EditionFile], list[int], list[int]]:
     """Return staff's enclosures outside the letter that may go with the edition, and the others' numbers.
 
     One that is hidden from members goes only with the recipient edition, and only if that edition of the
-    letter or its attached *supplements* shows every secret in it.
+    letter or its attached *supplements* shows every secret in it. The third list has the numbers of
+    staff's exhibits outside the letter that are not enclosures.
     """
     in_letter = {one["number"] for one in get_issue_row(session, issue.id).record.get("exhibits", ())}
-    files, withheld = [], []
+    files, withheld, unenclosed = [], [], []
     for exhibit in load_exhibits(session, issue.campaign_id):
-        if not exhibit.is_enclosure or exhibit.offered_by or exhibit.number in in_letter:
+        if exhibit.offered_by or exhibit.number in in_letter:
+            continue
+        if not exhibit.is_enclosure:
+            unenclosed.append(exhibit.number)
             continue
         texts = map_exhibit_texts(vars(exhibit))
         hidden = [key for key in texts if is_hidden(session, issue.campaign_id, key)]
@@ -71,7 +75,7 @@ def split_later_files(
             files.append(EditionFile(exhibit, name, is_printed=False))
         else:
             withheld.append(exhibit.number)
-    return files, withheld
+    return files, withheld, unenclosed
 
 
 def _is_known_to_recipient(

@@ -104,6 +104,8 @@ class EditionEmail:
     size_limit: int
     withheld_exhibits: tuple[int, ...]
     """The numbers of the enclosures outside the letter that may not go with this edition."""
+    unenclosed_exhibits: tuple[int, ...]
+    """The numbers of staff's exhibits outside the letter that are not enclosed PDFs."""
 
     @property
     def room(self) -> int:
@@ -304,7 +306,9 @@ def _build_edition_email(
     ]
     enclosures = tuple(_build_enclosure(one, edition) for one in (issue, *supplements))
     view = _get_edition(issue, edition)
-    later, withheld = split_later_files(session, issue, view, supplements) if is_sent else ([], [])
+    later, withheld, unenclosed = (
+        split_later_files(session, issue, view, supplements) if is_sent else ([], [], [])
+    )
     files = (*list_edition_files(session, issue, view), *later)
     return EditionEmail(
         edition=edition,
@@ -313,6 +317,7 @@ def _build_edition_email(
         exhibit_pdfs=tuple(file for file in files if file.exhibit.is_pdf),
         size_limit=size_limit,
         withheld_exhibits=tuple(withheld),
+        unenclosed_exhibits=tuple(unenclosed),
     )
 
 

@@ -275,6 +275,24 @@ def test_further_email_ticks_forgotten_enclosure_and_offers_one_added_after_issu
     assert enclosed == [FILES["Figures"], b"%PDF-1.4 added after issue"]
 
 
+@pytest.mark.variation
+def test_further_email_explains_later_exhibit_that_is_not_an_enclosed_pdf(office):
+    office.send()
+    later = db.run(
+        evidence.add_exhibit,
+        office.staff,
+        campaign_id=office.issued.letter.campaign_id,
+        title={"en": "Totals"},
+        captured_at=office.staff.at,
+        data=b"year,total",
+        file_name="totals.csv",
+        files=office.issued.installation.files,
+    )
+    text = office.open("/send?again=1").text_content()
+    assert f"Exhibit {later.number} cannot be attached" in text
+    assert text.count("cannot be attached") == 1
+
+
 def is_offered(office, exhibit, edition):
     """Return whether Write again offers the exhibit unticked. Otherwise the page must say why not."""
     page = office.open(f"/send?again=1&edition={edition}")

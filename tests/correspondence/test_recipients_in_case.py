@@ -79,6 +79,12 @@ def test_follow_up_and_drafts_ignore_a_related_letter_to_another_organization(ap
     assert f"<dd>{MINISTRY}</dd>" in page
     assert f"/issues/{related.id}/follow-up" in page
     assert "Repeats the outstanding demands" not in page
+    case = f"/campaigns/{issued.scenario.campaign_id}"
+    assert f'href="{case}/letters/new"' in page
+    assert f"<dd>{MINISTRY}</dd>" in staff.get(f"/issues/{related.id}/responses/new").text
+    page = staff.get(f"{case}/correspondence").text
+    assert f"<h2>{related.reference} · To: {MINISTRY}</h2>" in page
+    assert f"<p>{issued.letter.reference} · To: {first['names']['en']}</p>" in page
 
     follow_up = issued.issue_follow_up()
     assert follow_up.editions[0].projection["addressee"] == first
