@@ -178,3 +178,28 @@ def test_unusable_translation_is_rejected_and_first_file_is_kept(client, text, n
     assert message in html.unescape(page.text)
     assert "Use letter-en.txt" in page.text
     assert f"Use {name}" not in page.text
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("head", ["Lumen AI, Inc.", "Lumen AI, Inc.\n4 Quay Road, Exampleton 10001", ""])
+def test_undated_translation_is_addressed_without_japanese_honorific(client, head):
+    translation = as_file(f"{head}\n\n{BODIES['en']}")
+    page = start(client, file=upload_file("ja", head="Lumen AI, Inc. 御中"), translation_file=translation)
+    addresses = read_addresses(confirm(client, page))
+    assert addresses["en"] == (head or "Lumen AI, Inc.")
+    assert addresses["ja"].endswith("Lumen AI, Inc. 御中")
+
+
+@pytest.mark.variation
+def test_typed_recipient_has_honorific_only_in_japanese(client):
+    page = start(
+        client, file=upload_file("ja", head="Tidal Data, Inc. 御中"), translation_file=upload_file("en")
+    )
+    letter = confirm(client, page, addressee="Lumen AI, Inc. 御中")
+    assert read_addresses(letter) == {"ja": "Lumen AI, Inc. 御中", "en": "Lumen AI, Inc."}
+
+
+@pytest.mark.variation
+def test_undated_letter_in_one_file_is_addressed_to_its_only_address(client):
+    letter = confirm(client, start(client, file=upload_file("en", head="Lumen AI, Inc.")))
+    assert read_addresses(letter)["en"] == "Lumen AI, Inc."

@@ -88,6 +88,7 @@ class AddressedLetterForm(NewLetterForm):
             has_japanese = "ja" in {*self.pending.texts, code}
             if has_japanese and is_same_or_respelled(entered, detect_addressee(self.pending)):
                 return merge_addressee(entered, detect_addressee(self.translation), code)
+            return merge_addressee(entered, {}, "en")
         return entered
 
     def _read_entered(self) -> dict[str, Any]:

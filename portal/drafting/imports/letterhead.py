@@ -50,6 +50,7 @@ _CONTACT_WORDS: Final = compile_lazily(
     r"|[tefmpw])\b|電話(?:番号)?|メール|住所|所在地)\.? ?:?"
 )
 """Email and web addresses, and the labels that a letterhead gives to its details."""
+_WEBSITE_OR_PHONE: Final = compile_lazily(r"(?i)https?:|www\.|\b(?:tel|(?:tele)?phone)\b")
 _NOTE_WORDING: Final = compile_lazily(
     r"(?i):|^(?:to|attn|attention|fao)\b|\b(?:only|via|docket)\b|[a-z]-\d{4}-|宛|送[付信]"
 )
@@ -83,6 +84,8 @@ def keep_head_lines(passages: Sequence[Passage], guessed: Sequence[Part], own: L
             ends_subject = count == 1 and parts[number - 1 : number + 1] == [Part.subject] * 2
             if not ends_subject:
                 parts[number : number + count] = [Part.letterhead] * count
+    for number in _find_lone_address(passages, parts, own):
+        parts[number] = Part.recipient
     removed = {
         *_find_own_lines(passages, parts, own),
         *sorted(
@@ -95,6 +98,34 @@ def keep_head_lines(passages: Sequence[Passage], guessed: Sequence[Part], own: L
             parts[number] = Part.reference
     _continue_addresses(passages, parts)
     return parts
+
+
+def _find_lone_address(passages: Sequence[Passage], parts: Sequence[Part], own: Letterhead) -> list[int]:
+    """Return the only address of an undated letter, if it was taken for a sender but is not the association.
+
+    A heading, a label, a website, a telephone number or the same name in the signature suggests a letterhead.
+    So does a Japanese head, where a recipient has an honorific.
+    """
+    if not own.names or Part.salutation not in parts or {Part.date, Part.recipient}.intersection(parts):
+        return []
+    if any(re.search("[ぁ-鿿]", p.text) for p in passages[: len(parts)] if p.kind is not BlockKind.image):
+        return []
+    lines = [
+        n for n, p in enumerate(parts) if p is Part.letterhead and passages[n].kind is not BlockKind.image
+    ]
+    names = list(filter(None, map(_fold_name, own.names)))
+    is_sender = any(
+        p.kind is None
+        or match_head_line(p)
+        or p.has(_WEBSITE_OR_PHONE)
+        or _is_own(p, own)
+        or any(name in fold_line(p.text) for name in names)
+        for p in (passages[n] for n in lines)
+    )
+    if not lines or is_sender or not (name := passages[lines[0]]).has(conventions.ORGANIZATION):
+        return []
+    ending = [p for p in passages[len(parts) :][-10:] if not p.is_prose]
+    return [] if any(names_association(p.text, Letterhead([name.text])) for p in ending) else lines
 
 
 def _continue_addresses(passages: Sequence[Passage], parts: list[Part]) -> None:

@@ -45,11 +45,15 @@ def merge_addressee(current: Mapping[str, Any], detected: Mapping[str, Any], cod
     """Return *current* with *detected* as its version *code*, unless that version has all of its lines.
 
     The other version stays. Both share the further recipients and copies, so a new version only fills an
-    empty list.
+    empty list. An English text without an addressee gets a Japanese one's Latin names, without the honorific.
     """
     merged, versions = dict(current), _split_versions(current)
     old = versions[code]
     new = {key: get_localized_text(detected.get(key), code) for key in _LOCALIZED_KEYS}
+    if code == "en" and not (new["names"] or old["names"]) and _has_honorific(versions["ja"]):
+        names = {key: strip_honorific(versions["ja"][key]) for key in _NAME_KEYS}
+        if not any(map(is_japanese, names.values())):
+            new |= names
     if not _list_lines(new) <= _list_lines(old):
         versions[code] = new | {"address": new["address"] or old["address"]}
         if versions["en"]["names"] and _has_honorific(versions["ja"]):

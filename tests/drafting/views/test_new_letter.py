@@ -68,7 +68,8 @@ def edit(staff, scenario, **data):
 
 @pytest.mark.variation
 def test_a_pasted_letter_opens_in_the_editor_after_its_parts_are_shown(staff, scenario):
-    forms = lxml.html.fromstring(start(staff, scenario, text=GERMAN).text).forms
+    dated = GERMAN.replace("**Betreff", "4. Mai 2026\n\n**Betreff")
+    forms = lxml.html.fromstring(start(staff, scenario, text=dated).text).forms
     (form,) = (form for form in forms if "detected" in form.inputs)
     path, fields = f"/campaigns/{scenario.campaign_id}/letters/new", dict(form.form_values())
     editor = staff.post(path, data=fields).location
