@@ -72,6 +72,10 @@ _INSEPARABLE: Final = msg(
 )
 
 
+class InseparableParts(Conflict):
+    """The proposal is part of a split or join that cannot be applied as a whole."""
+
+
 def get_proposal_letter(session: Session, act: Actor, *, proposal_id: str) -> LetterView:
     """Return the letter that a proposal would change. Raises `NotFound`."""
     require_permission(act, Permission.proposal_decide)
@@ -141,7 +145,7 @@ def accept_proposal(session: Session, act: Actor, *, proposal_id: str, instead_o
     if not _accept_applicable(session, act, letter, [row]):
         change, published, working = _load_texts(session, act, letter, row)
         if list_transfers(session, [row], *_DROPPED):
-            raise Conflict(_INSEPARABLE)
+            raise InseparableParts(_INSEPARABLE)
         place = locate_passage(session, row, published, working)
         conflict = make_conflict(session, row, published, working)
         if (
@@ -356,7 +360,7 @@ def _prepare_adaptation(
     change = change_from_json(row.change)
     if groups := list_transfers(session, [row]) or list_transfers(session, [row], *_DROPPED):
         if (merged := merge_transfer(session, groups[0], published, working)) is None:
-            raise Conflict(_INSEPARABLE)
+            raise InseparableParts(_INSEPARABLE)
         text, after = plain_text.parse_source(merged), get_source_after_change(published, change)
         sources = {(part.id, block.id): block.text for part in text.sections for block in part.blocks}
         place = max(sources, key=lambda place: fuzz.ratio(sources[place], after))

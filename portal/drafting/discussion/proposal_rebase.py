@@ -39,7 +39,7 @@ from portal.drafting.text.edits import (
     shares_list_sentence,
     skip_blocks,
 )
-from portal.drafting.text.follow import FollowedChange, follow_change
+from portal.drafting.text.follow import FollowedChange, follow_change, follow_move, locate_parts
 from portal.drafting.text.merge import merge_texts
 from portal.drafting.text.plain_text import ParsedText, remove_ids, text_to_source
 from portal.drafting.text.transfers import group_transfers
@@ -170,7 +170,8 @@ def rebase_proposals(
         if change.kind is ChangeKind.reword:
             rewordings.setdefault(change.place, {})[row] = change
         else:
-            rebased = rebase_change(change, published, working, accepted)
+            rebase = follow_move if change.kind is ChangeKind.move else rebase_change
+            rebased = rebase(change, published, working, accepted)
             if followed := follow_proposals(session, [row], published, working):
                 is_insertion = change.kind is ChangeKind.insert and followed.fits
                 rebased = replace(change, place=followed.place) if is_insertion else None
@@ -227,6 +228,12 @@ def keep_proposed_order(
         is_placed = earlier.kind in {ChangeKind.insert, ChangeKind.move} and proposal.change not in later
         if is_placed and (earlier.behind or earlier.place) == (original.behind or original.place):
             sources += [proposal.taken or "", *(block.text for block in earlier.blocks)]
+            if earlier.kind is ChangeKind.move:
+                revision = service.load_revision(session, row.revision_id)
+                parts = locate_parts(
+                    earlier.place, get_language_text(revision.document, row.language), working
+                )
+                sources += [get_passage_source(working, part) or "" for part in parts]
     position = skip_blocks(working, change.behind or change.place, sources)
     return replace(change, behind=position) if change.behind else replace(change, place=position)
 
@@ -243,6 +250,8 @@ def make_conflict(
     followed = follow_proposals(session, [row], published, working)
     if followed and change.kind is ChangeKind.remove:
         return PassageChanged(then, followed.replaced, wanted)
+    if change.kind is ChangeKind.move and (parts := locate_parts(change.place, published, working)):
+        return PassageChanged(then, " ¶ ".join(get_passage_source(working, at) or "" for at in parts), wanted)
     place = locate_passage(session, row, published, working)
     if place is None or (source := get_passage_source(working, place)) is None:
         return PassageChanged(then, None, wanted)

@@ -50,8 +50,8 @@ class TextChange:
     (``("facts", "")`` inserts at the start of the section). A rewording replaces characters ``start`` to
     ``end`` of the passage's source with ``text``, and may set a demand's ``deadline`` (ISO 8601, or "" to
     remove it). An insertion adds ``blocks`` or, if there are none, a paragraph or ``demand`` containing
-    ``text``. A move puts the block after ``behind``. Removing a table cell empties it, and removing all cells
-    of a row removes the row.
+    ``text``. A move puts the block after ``behind``, followed by its ``other_parts`` if it was split since.
+    Removing a table cell empties it, and removing all cells of a row removes the row.
     """
 
     kind: ChangeKind
@@ -63,6 +63,7 @@ class TextChange:
     behind: PassageLocation | None = None
     blocks: tuple[Block, ...] = ()
     deadline: str | None = None
+    other_parts: tuple[PassageLocation, ...] = ()
 
     @property
     def new_blocks(self) -> tuple[Block, ...]:
@@ -118,6 +119,7 @@ def apply_changes(text: ParsedText, changes: Sequence[TextChange]) -> ParsedText
     blocks = {(section.id, block.id): block for section in text.sections for block in section.blocks}
     sources = {("", ""): text.subject} | {(section.id, ""): section.heading for section in text.sections}
     sources |= {place: block.text for place, block in blocks.items()}
+    changes = [replace(one, place=place) for one in changes for place in (one.place, *one.other_parts)]
     rewordings, outgoing = _sort_changes(changes, sources.keys())
     for place, edits in rewordings.items():
         sources[place] = _replace_ranges(sources[place], edits)
@@ -264,7 +266,7 @@ def rebase_change(
     Return None if the block no longer exists, or if the affected sentence, deadline or block to remove has
     been edited. A user must then resolve the conflict. A list's items continue the sentence that leads into
     them, so an edit to either conflicts with one to the other, unless that is among the author's own
-    *accepted* changes.
+    *accepted* changes. For a move, use `follow_move`.
     """
     rebased = _rebase_in_passage(change, published, working)
     if rebased is None or working == published:
@@ -309,9 +311,6 @@ def _rebase_in_passage(change: TextChange, published: ParsedText, working: Parse
         change, get_block(published, change.place), get_block(working, place)
     ):
         return None
-    if change.kind is ChangeKind.move:
-        behind = relocate(change.behind) if change.behind is not None else None
-        return None if behind is None else replace(change, place=place, behind=behind)
     old, new = get_passage_source(published, change.place) or "", get_passage_source(working, place) or ""
     if change.kind is ChangeKind.reword and old != new:
         rebased = _rebase_rewording(replace(change, place=place), old, new)

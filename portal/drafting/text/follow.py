@@ -3,18 +3,28 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from rapidfuzz import fuzz, process
 
-from portal.drafting.text.alignment import PassageLocation, track_passage
-from portal.drafting.text.edits import ChangeKind, TextChange, get_passage_source, make_rewording
+from portal.drafting.text.alignment import PassageLocation, match_blocks, track_passage
+from portal.drafting.text.edits import (
+    ChangeKind,
+    TextChange,
+    apply_changes,
+    get_passage_source,
+    make_rewording,
+    mixes_lists,
+)
 from portal.drafting.text.plain_text import ParsedText
 from portal.drafting.text.sentences import split_sentences
 from portal.drafting.text.word_merge import find_edits
 
 _MIN_SCORE = 65
 """The similarity (0 to 100) from which a new sentence counts as an edited form of a missing one."""
+
+_MIN_PART_SCORE = 85
+"""The similarity from which a text counts as part of a longer one."""
 
 _Position = tuple[PassageLocation, int]
 """A block, and the index of one of its sentences."""
@@ -71,6 +81,81 @@ def follow_change(
     )
     fits, shown = min(touched, key=lambda item: item[0], default=(True, found[max(found)][0]))
     return FollowedChange(shown, changes, fits, replaced.strip())
+
+
+def follow_move(
+    change: TextChange, base: ParsedText, working: ParsedText, accepted: Sequence[TextChange]
+) -> TextChange | None:
+    """Translate a move to all blocks that now hold its sentences, and to the end of its destination.
+
+    Return None if that would take other text along or might leave some behind, if either passage is gone,
+    or if it conflicts with an edit to a list that is not among the author's own *accepted* changes.
+    """
+    destination = change.behind or change.place
+    parts, targets = (locate_parts(place, base, working) for place in (change.place, destination))
+    if not parts or not targets or targets[-1] in parts:
+        return None
+    if _may_have_other_part(destination, targets[-1:], base, working, sides=(1,)):
+        return None
+    order = _list_places(working)
+    start = order.index(parts[0])
+    if order[start : start + len(parts)] != parts or _has_joined_text(change.place, parts, base, working):
+        return None
+    if _may_have_other_part(change.place, parts, base, working, sides=(-1, 1)):
+        return None
+    moved = replace(change, place=parts[0], other_parts=tuple(parts[1:]), behind=targets[-1])
+    if working == base:
+        return moved
+    before, wanted = (apply_changes(base, changes) for changes in (accepted, [*accepted, change]))
+    return None if mixes_lists(before, working, wanted, apply_changes(working, [moved])) else moved
+
+
+def locate_parts(place: PassageLocation, base: ParsedText, working: ParsedText) -> list[PassageLocation]:
+    """Return the passages of *working* that hold the text at *place* in *base*, in that text's order."""
+    tracked = track_passage(place, (base.sections, working.sections))
+    found = {}
+    if tracked is None or get_passage_source(base, place) != get_passage_source(working, tracked):
+        found = _find_sentences(place, _index_sentences(base), _index_sentences(working), tracked)
+    return list(dict.fromkeys(found[n][0] for n in sorted(found))) or ([tracked] if tracked else [])
+
+
+def _list_places(text: ParsedText) -> list[PassageLocation]:
+    return [(part.id, name) for part in text.sections for name in ("", *(block.id for block in part.blocks))]
+
+
+def _has_joined_text(
+    place: PassageLocation, parts: Sequence[PassageLocation], base: ParsedText, working: ParsedText
+) -> bool:
+    """Return whether *parts* have gained a sentence, even an edited one, that another block has lost."""
+    before, now = _index_sentences(base), _index_sentences(working)
+    own = {before[at] for at in before if at[0] == place}
+    lost = set(before.values()) - own - {now[at] for at in now if at[0] not in parts}
+    gained = {now[at] for at in now if at[0] in parts} - own
+    return any(fuzz.partial_ratio(old, new) >= _MIN_PART_SCORE for old in lost for new in gained)
+
+
+def _may_have_other_part(
+    place: PassageLocation,
+    parts: Sequence[PassageLocation],
+    base: ParsedText,
+    working: ParsedText,
+    sides: Sequence[int],
+) -> bool:
+    """Return whether a new block before (-1) or after (1) *parts* may be reworded text from *place*."""
+    source, order = get_passage_source(base, place) or "", _list_places(working)
+    if not place[1] or source == get_passage_source(working, parts[0]):
+        return False
+    before = _index_sentences(base)
+    found = _find_sentences(place, before, _index_sentences(working), parts[0])
+    is_incomplete = any(block == place and index not in found for block, index in before)
+    matched = match_blocks(base.sections, working.sections)
+    adjacent = {order.index(part) + side for part in parts for side in sides}
+    return any(
+        is_incomplete
+        or fuzz.partial_ratio(get_passage_source(working, other) or "", source) >= _MIN_PART_SCORE
+        for n, other in enumerate(order)
+        if n in adjacent and other[1] and other not in parts and other not in matched
+    )
 
 
 def _strip(sentence: str) -> str:

@@ -40,7 +40,7 @@ from portal.web.components.tables import TableColumn, TableFilter, TableSpec, so
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
 from portal.web.parameters import validate_local_path
-from portal.web.responses import flash_and_redirect, flash_message
+from portal.web.responses import flash_and_redirect, flash_message, flash_problem
 
 DiscussionItem = ThreadView | ProposalView
 
@@ -190,6 +190,24 @@ def _keeps_rejected_text(view: Callable[..., ResponseReturnValue]) -> Callable[.
     return wrapper
 
 
+def _reports_inseparable_parts(
+    view: Callable[..., ResponseReturnValue],
+) -> Callable[..., ResponseReturnValue]:
+    """Explain a split or join that cannot be applied on the originating page, where it can be rejected."""
+
+    @wraps(view)
+    def wrapper(proposal_id: str) -> ResponseReturnValue:
+        try:
+            return view(proposal_id)
+        except decisions.InseparableParts as error:
+            flash_problem(error.sentence)
+            letter = db.read(decisions.get_proposal_letter, current_actor(), proposal_id=proposal_id)
+            back = validate_local_path(request.values.get("back"))
+            return redirect(back or url_for(".discussion", letter_id=letter.id), 303)
+
+    return wrapper
+
+
 def _redirect_back(message: LazyMessage) -> ResponseReturnValue:
     """Flash *message* and redirect to the originating page, preserving its filters."""
     flash_message(message)
@@ -272,6 +290,7 @@ def decline(proposal_id: str) -> ResponseReturnValue:
 
 
 @route(bp, "/proposals/<proposal_id>/accept", Permission.proposal_decide, methods=("POST",))
+@_reports_inseparable_parts
 def accept(proposal_id: str) -> ResponseReturnValue:
     """Accept a proposal as written. If the passage has changed since, show both texts instead.
 
@@ -329,6 +348,7 @@ class AdaptForm(Form):
 
 
 @route(bp, "/proposals/<proposal_id>/adapt", Permission.proposal_decide, methods=("GET", "POST"))
+@_reports_inseparable_parts
 def adapt(proposal_id: str) -> ResponseReturnValue:
     """Accept a proposal with different wording."""
     service.require_not_issued(

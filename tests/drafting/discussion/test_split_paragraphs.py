@@ -2,6 +2,8 @@
 
 import pytest
 
+from portal import db
+from portal.drafting.models import Proposal
 from portal.drafting.text.edits import apply_changes
 from portal.drafting.text.follow import follow_change
 from portal.drafting.text.plain_text import parse_source, remove_ids
@@ -102,6 +104,70 @@ def test_new_paragraph_follows_the_last_half(draft):
     edit(draft, f"{B} ", f"{B}\n\n")
     draft.decide(f"{url}/accept")
     assert list_paragraphs(draft) == [f"{A} {B}", C, "Many will close.", D, E]
+
+
+def propose_move(draft, paragraph, behind):
+    """Store a move as a Word file does, because the form offers none."""
+    urls = [draft.propose({}, paragraph=n, kind="remove") for n in (paragraph, behind)]
+    with db.transaction() as session:
+        move, other = (session.get_one(Proposal, url.rsplit("/", 1)[1]) for url in urls)
+        move.change = {**move.change, "kind": "move", "behind": other.change["place"]}
+    draft.decide(f"{urls[1]}/decline", reason="No.")
+    return urls[0]
+
+
+IN_THREE = f"{A} {B} ", f"{A}\n\n{B}\n\n"
+
+
+@pytest.mark.parametrize(
+    ("staff_edit", "paragraph", "behind", "expected"),
+    [
+        (SPLIT, 0, 1, [D, A, f"{B} {C}", E]),
+        variation(IN_THREE, 2, 0, [A, B, C, E, D]),
+        variation((f"{D}\n\n", f"{D} "), 0, 2, [f"{D} {E}", f"{A} {B} {C}"]),
+        variation(("21", "14"), 1, 2, [f"{A} {B} {C}", E, D.replace("21", "14")]),
+    ],
+)
+def test_move_follows_its_sentences(draft, staff_edit, paragraph, behind, expected):
+    url = propose_move(draft, paragraph, behind)
+    edit(draft, *staff_edit)
+    draft.decide(f"{url}/accept")
+    assert list_paragraphs(draft) == expected
+
+
+@pytest.mark.parametrize(
+    ("staff_edit", "paragraph"),
+    [
+        (JOIN, 0),
+        variation(JOIN, 1),
+        variation((f" {C}", "\n\nNobody else will pay."), 0),
+        variation((f"{A} ", f"{A}\n\nMany will close.\n\n"), 0),
+    ],
+)
+def test_move_conflicts_if_its_text_is_no_longer_distinct(draft, staff_edit, paragraph):
+    url = propose_move(draft, paragraph, 2)
+    edit(draft, *staff_edit)
+    before, page = draft.text, draft.decide(f"{url}/accept")
+    assert (page.status_code, draft.text) == (409, before)
+    assert "the paragraph has changed" in page.text
+    assert "has been deleted" not in page.text
+
+
+@pytest.mark.variation
+def test_consecutive_moves_keep_a_split_paragraph_together(draft):
+    urls = [propose_move(draft, paragraph, 2) for paragraph in (0, 1)]
+    edit(draft, *SPLIT)
+    for url in urls:
+        draft.decide(f"{url}/accept")
+    assert list_paragraphs(draft) == [E, A, f"{B} {C}", D]
+
+
+@pytest.mark.variation
+def test_new_paragraph_follows_the_last_of_three_parts(draft):
+    url = draft.propose({f"{A} {B} {C}": "Many will close."}, kind="insert")
+    edit(draft, *IN_THREE)
+    draft.decide(f"{url}/accept")
+    assert list_paragraphs(draft) == [A, B, C, "Many will close.", D, E]
 
 
 @pytest.mark.variation

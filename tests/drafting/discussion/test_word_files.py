@@ -141,7 +141,12 @@ def test_neither_half_applies_if_they_conflict_with_an_accepted_change(draft, ed
     for proposal_id in ids:
         with pytest.raises(Conflict, match="splitting or joining"):
             db.run(decisions.accept_proposal, staff, proposal_id=proposal_id, instead_of=FIRST)
-        assert "splitting or joining" in draft.staff.get(f"/proposals/{proposal_id}/adapt").text
+        url = f"/proposals/{proposal_id}"
+        page = draft.staff.get(f"{url}/adapt", follow_redirects=True)
+        assert "cannot be applied together" in page.text
+        assert f"{url}/decline" in page.text
+    response = draft.submit(page, "Accept proposal")
+    assert "cannot be applied together" in draft.staff.get(response.location).text
     assert draft.text == before
 
 

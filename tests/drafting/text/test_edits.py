@@ -14,6 +14,7 @@ from portal.drafting.text.edits import (
     make_rewording,
     rebase_change,
 )
+from portal.drafting.text.follow import follow_move
 from portal.drafting.text.plain_text import ParsedText, parse_source
 
 ANY = st.text(st.sampled_from("ab 会員。1"), max_size=20)
@@ -129,7 +130,7 @@ def test_change_is_rebased_onto_edited_text():
     assert apply_changes(applied, [rebase_change(change, TEXT, applied)]) == applied
     assert rebase_change(change, TEXT, apply_changes(TEXT, [TextChange(ChangeKind.remove, P1)])) is None
     move = TextChange(ChangeKind.move, P1, behind=("law", "p1"))
-    assert list_blocks(apply_changes(edited, [rebase_change(move, TEXT, edited)]))[-1] == (
+    assert list_blocks(apply_changes(edited, [follow_move(move, TEXT, edited, ())]))[-1] == (
         None,
         "Look here. The Members have seen three clips.",
     )
