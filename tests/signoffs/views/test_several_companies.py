@@ -377,8 +377,7 @@ def test_each_company_gets_its_own_email_with_its_name_in_the_subject(group):
 @pytest.mark.integration
 def test_every_link_in_a_case_stays_with_its_company(group):
     group.sign_in()
-    group.open(0).press("Comment on the letter")
-    waiting, seen = [group.open(0)], set()
+    waiting, seen = [group.open(0).press("Comment on the letter"), group.open(0)], set()
     while waiting:
         for href in waiting.pop().html.xpath("//main//a/@href | //nav//a/@href"):
             target = urlsplit(href)
