@@ -14,6 +14,9 @@ from difflib import SequenceMatcher
 from itertools import count
 from typing import Final
 
+from rapidfuzz.distance import Levenshtein
+
+from portal.drafting.text.alignment import MIN_SIMILARITY
 from portal.drafting.text.diff import DiffKind, DiffPiece, diff_text
 from portal.drafting.text.document import Block, BlockKind
 from portal.drafting.text.inline import to_plain_text
@@ -64,7 +67,7 @@ def merge_texts(base: str, theirs: str, yours: str, *, by_word: bool = False) ->
     versions = [_split_normalized(text) for text in (base, theirs, yours)]
     result: list[str] = []
     conflicts: list[tuple[str, str]] = []
-    pairs = _pair_passages(versions, by_word)
+    pairs = _pair_passages(_follow_moves(versions), by_word)
     if _mixes_lists(versions, pairs):
         pairs = _pair_whole_lists((base, theirs, yours), by_word)
     for their_side, your_side in pairs:
@@ -77,6 +80,30 @@ def merge_texts(base: str, theirs: str, yours: str, *, by_word: bool = False) ->
     if disputed := {sentence for sentence in disputed if sentence not in shown}:
         conflicts.append((_quote_passages(versions[1], disputed), _quote_passages(versions[2], disputed)))
     return MergeResult(_join_renumbered(result), tuple(conflicts))
+
+
+def _follow_moves(versions: Sequence[list[str]]) -> list[list[str]]:
+    """Where one side only moved a passage, give the other side's edit of it to all three versions."""
+    base, theirs, yours = versions
+    edited = _find_moved_edits(base, theirs, yours) | _find_moved_edits(base, yours, theirs)
+    return [[new for old in passages for new in edited.get(old, (old,))] for passages in versions]
+
+
+def _find_moved_edits(base: list[str], moved: list[str], edited: list[str]) -> dict[str, tuple[str, ...]]:
+    """Map each passage that is elsewhere in *moved* to its rewording or its parts in *edited*."""
+    displaced = {old for edit in find_edits(base, moved, 0) for old in base[edit.start : edit.end]}
+    edits = list(find_edits(base, edited, 1))
+    # An insertion beside the passage may be part of it, which must not be left behind.
+    gaps = {edit.start for edit in edits if edit.start == edit.end}
+    return {
+        old: edit.new
+        for edit in edits
+        if edit.end - edit.start == 1 and not gaps & {edit.start, edit.end}
+        for old in displaced & {base[edit.start]}
+        if (base.count(old), moved.count(old), edited.count(old)) == (1, 1, 0)
+        and not {*edit.new} & {*base, *moved}
+        and Levenshtein.normalized_similarity(old, "".join(edit.new)) >= MIN_SIMILARITY
+    }
 
 
 def _pair_passages(versions: Sequence[list[str]], by_word: bool) -> _Pairs:

@@ -104,3 +104,27 @@ def test_inserted_paragraph_is_not_part_of_a_conflict_in_its_neighbour():
     merged = merge_texts(text([HARM]), text([COPIED, theirs]), text([yours]), by_word=True)
     assert merged.touching == ((theirs, yours),)
     assert merged.text == text([COPIED, theirs, yours])
+
+
+FIVE = [
+    "Alpha opens here. Apples are red.",
+    "Bravo comes second. Bananas are yellow.",
+    "Charlie is third. Cherries are dark.",
+    "Delta is fourth. Dates are sweet.",
+    "Echo ends it. Elders are tall.",
+]
+
+
+@pytest.mark.parametrize("step", [1, -1])
+@pytest.mark.parametrize("edit", [("sweet", "sour"), ("fourth. ", "fourth.\n\n")])
+def test_edit_follows_a_paragraph_that_the_other_side_moved(edit, step):
+    moved = text(FIVE[n] for n in (0, 3, 1, 2, 4))
+    merged = merge_texts(text(FIVE), *[moved, text(FIVE).replace(*edit)][::step], by_word=True)
+    assert (merged.text, merged.touching) == (moved.replace(*edit), ())
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("replacement", ["", "We withdraw all of that."])
+def test_moving_a_paragraph_conflicts_with_deleting_or_replacing_it(replacement):
+    moved = text(FIVE[n] for n in (0, 3, 1, 2, 4))
+    assert merge_texts(text(FIVE), moved, text(FIVE).replace(FIVE[3], replacement), by_word=True).touching
