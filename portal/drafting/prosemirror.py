@@ -23,7 +23,7 @@ from portal.drafting.text.blocks import (
     TableNode,
 )
 from portal.drafting.text.document import Block, BlockKind, BodyImage, Section, SubjectStyle
-from portal.drafting.text.inline import Run, join_text, parse_inline, write_inline
+from portal.drafting.text.inline import Run, join_text, parse_inline, write_inline, write_paragraphs
 from portal.drafting.text.plain_text import ParsedText, parse_source, remove_ids, text_to_source
 
 Json = dict[str, Any]
@@ -154,6 +154,11 @@ def json_to_source(data: str, mode: EditorMode, language: str) -> str:
     return source if mode is EditorMode.letter else source.removeprefix("# ").lstrip("\n")
 
 
+def json_to_paragraphs(data: str) -> list[str]:
+    """Return the sources between the blank lines of a passage that `json_to_source` has accepted."""
+    return write_paragraphs(_read_line_runs(json.loads(data)["content"]))
+
+
 def _get_children(node: Mapping[str, Any]) -> list[Json]:
     return list(node.get("content") or ())
 
@@ -237,7 +242,11 @@ def _read_list(node: Json, level: int) -> Iterator[Block]:
 
 
 def _read_lines(paragraphs: Iterable[Json]) -> str:
-    return write_inline(run for node in paragraphs for run in (*_read_runs(_get_children(node)), Run("\n")))
+    return write_inline(_read_line_runs(paragraphs))
+
+
+def _read_line_runs(paragraphs: Iterable[Json]) -> Iterator[Run]:
+    return (run for node in paragraphs for run in (*_read_runs(_get_children(node)), Run("\n")))
 
 
 def _read_plain(node: Json) -> str:

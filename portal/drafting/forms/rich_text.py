@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -11,7 +12,9 @@ from wtforms import TextAreaField
 from wtforms.utils import unset_value
 
 from portal.core.errors import ValidationError
-from portal.drafting.prosemirror import EditorMode, json_to_source, source_to_json
+from portal.drafting.prosemirror import EditorMode, json_to_paragraphs, json_to_source, source_to_json
+from portal.drafting.text.document import MAX_TEXT
+from portal.drafting.text.inline import parse_inline, write_paragraphs
 from portal.web.context import current_language
 
 
@@ -19,6 +22,8 @@ class RichTextField(TextAreaField):  # type: ignore[misc]  # wtforms ships no ty
     """A text in the editing format. Once it is edited, the editor submits it as JSON in ``NAME_document``."""
 
     data: str | None
+    paragraphs: Sequence[str] = ()
+    """The parts of a submitted passage between its blank lines. ``data`` has them as one paragraph."""
 
     def __init__(self, label: Any = None, *, mode: EditorMode, language: str = "", **kwargs: Any) -> None:
         super().__init__(label, **kwargs)
@@ -36,17 +41,25 @@ class RichTextField(TextAreaField):  # type: ignore[misc]  # wtforms ships no ty
             formdata[self.name] = [json_to_source(document, self.mode, self.language)]
             formdata = MultiDict(formdata)
         super().process(formdata, data, extra_filters)
-        if self.data and formdata and self.mode is EditorMode.passage and not document:
+        if not (self.data and formdata and self.mode is EditorMode.passage):
+            return
+        if document:
+            self.paragraphs = json_to_paragraphs(document)
+        else:
             # In a passage's text area, as in Markdown, the end of a line is only a space.
+            if len(self.data) <= MAX_TEXT:
+                self.paragraphs = [
+                    " ".join(text.split()) for text in write_paragraphs(parse_inline(self.data))
+                ]
             self.data = " ".join(self.data.split())
 
     def __call__(self, **kwargs: Any) -> Any:
         kwargs["lang"] = self.language or current_language()
         if not self._is_plain:
             with suppress(ValidationError):  # A source with errors is corrected in the text area.
-                document = source_to_json(self.data or "", self.mode)
+                document = source_to_json(self._value(), self.mode)
                 kwargs["data-document"] = json.dumps(document, ensure_ascii=False, separators=(",", ":"))
         return super().__call__(**kwargs)
 
     def _value(self) -> str:
-        return self.data or ""
+        return "\n\n".join(self.paragraphs) if self.paragraphs[1:] else self.data or ""

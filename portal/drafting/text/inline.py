@@ -200,6 +200,19 @@ def write_inline(runs: Iterable[Run]) -> str:
     return _write(normalize_runs(runs), _SPECIAL)
 
 
+def write_paragraphs(runs: Iterable[Run]) -> list[str]:
+    """Split *runs* at blank lines, and serialize each part."""
+    parts: list[list[Run]] = [[]]
+    pieces = (replace(run, text=text) for run in runs for text in re.split(r"(\n)", run.text))
+    for _, group in groupby(pieces, lambda run: run.note is None and not run.text.strip()):
+        adjacent = list(group)
+        if join_text(adjacent).count("\n") > 1:
+            parts.append([])
+        else:
+            parts[-1] += adjacent
+    return list(filter(None, map(write_inline, parts)))
+
+
 def _write(runs: Sequence[Run], special: re.Pattern[str]) -> str:
     parts: list[str] = []
     for (is_note, url), group in groupby(runs, lambda run: (run.note is not None, run.link)):

@@ -40,6 +40,7 @@ from portal.web.forms import Form
 from portal.web.responses import flash_and_redirect
 
 _PASSAGE_PATH = "/revisions/<revision_id>/passages/<section_id>/<block_id>"
+_UNSPLIT_KINDS = {BlockKind.salutation, BlockKind.closing, BlockKind.cell, BlockKind.image}
 
 
 class AudienceForm(Form):
@@ -89,6 +90,24 @@ class ProposeForm(AudienceForm):
         if kind is ChangeKind.reword:
             return edits.make_rewording(place, source, source if text == normalize_inline(source) else text)
         return TextChange(kind, place, text=text if kind is ChangeKind.insert else "")
+
+    def list_changes(self, text: ParsedText, place: PassageLocation, source: str) -> list[TextChange]:
+        """Return the submitted changes to *text*. A blank line starts a new paragraph, as in a Word file."""
+        change, block = self.change(place, source), edits.get_block(text, place)
+        parts = self.text.paragraphs
+        if parts[1:] and change.kind is ChangeKind.insert:
+            return [_continue_list(text, replace(change, text=part)) for part in parts]
+        if parts[1:] and change.kind is ChangeKind.reword and block:
+            if block.kind in _UNSPLIT_KINDS:
+                return [edits.make_rewording(place, source, "\n".join(parts))]
+            first = (
+                []
+                if parts[0] == normalize_inline(source)
+                else [edits.make_rewording(place, source, parts[0])]
+            )
+            added = (replace(block, id="", text=part, deadline=None) for part in parts[1:])
+            return [*first, *(edits.make_insertion(place, [new]) for new in added)]
+        return [_continue_list(text, change)]
 
 
 def _continue_list(text: ParsedText, change: TextChange) -> TextChange:
@@ -181,13 +200,13 @@ def _create_proposals(
     """Create the proposal of each language's form. Return True if any is held for counsel."""
     created: list[proposals.ProposalView] = []
     for code, form in forms.items():
-        change = form.change(place, passages.get_passage(revision.document, code, place).source)
+        source = passages.get_passage(revision.document, code, place).source
         created += proposals.create_proposals(
             session,
             act,
             revision_id=revision.id,
             language=code,
-            changes=[_continue_list(passages.get_language_text(revision.document, code), change)],
+            changes=form.list_changes(passages.get_language_text(revision.document, code), place, source),
             reason=form.reason.data or "",
             audience=Audience(form.audience.data),
         )
