@@ -43,7 +43,7 @@ def iter_contexts(source):
     """Yield contexts with all conditions true, with all false, and with each one changed in turn."""
     tree = jinja2.Environment(autoescape=True, extensions=["jinja2.ext.i18n"]).parse(source)
     names = {node.name for node in tree.find_all(nodes.Name)} - BUILT_IN
-    localized = re.findall(r"(\w+)(?:\|default\(\w+\))?\|in_language", source)
+    localized = re.findall(r"(\w+)(?:\|default\(\w+\))?\|(?:lines_)?in_language", source)
     full = {name: NAMES if name in localized else SAMPLES.get(name, "X") for name in names}
     tests = nodes.List([node.test for node in tree.find_all((nodes.If, nodes.CondExpr))])
     flags = {node.name for node in tests.find_all(nodes.Name)} - BUILT_IN
