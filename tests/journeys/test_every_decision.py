@@ -131,7 +131,7 @@ def test_printed_signing_page_contains_consents_digests_and_rule(
     round_id = voting.path("/rounds/*").rpartition("/")[2]
     user.opens(f"/rounds/{round_id}/sign")
     pdf = user.page.pdf(format="A4")
-    pdf_text = strip_whitespace(extract_pdf_text(pdf))
+    pdf_text = strip_whitespace(extract_pdf_text(pdf, "-raw"))  # Otherwise columns may be interleaved.
     act = next(act for act in _signatories() if act.person_id == voting.visitors[SIGNER].person_id)
     ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
     round_ = ballot.round

@@ -155,16 +155,16 @@ class Journey:
             assert officer.problems.pop().startswith("422 ")
         officer.enter_credential("Your password", PASSWORD)
         officer.press(button)
+        if button == "Countersign and add":  # The copy with the late signer is now the main download.
+            return self._read_letter(officer, "Sealed original (PDF)")
         return self._read_letter(officer)
 
     def download(self, secretary):
         secretary.open(self.mail.take(secretary.email, r"https?://\S+/issues/\w+")[0])
         return self._read_letter(secretary)
 
-    def _read_letter(self, user):
-        return extract_pdf_text(
-            user.download("Download letter (PDF)", self.folder / "letter.pdf").read_bytes()
-        )
+    def _read_letter(self, user, label="Download letter (PDF)"):
+        return extract_pdf_text(user.download(label, self.folder / "letter.pdf").read_bytes())
 
 
 def enrol_authenticator(user):
