@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from flask import render_template, request
 from flask.typing import ResponseReturnValue
+from flask_babel import LazyString
 from flask_babel import lazy_gettext as _l
 from wtforms import BooleanField, TextAreaField
 from wtforms.validators import Length
@@ -20,7 +21,7 @@ from portal.notifications.content.rendering import render_email
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
-from portal.web.layout import LANGUAGE_NAMES
+from portal.web.jinja.filters import get_localized_language_name
 from portal.web.mail_notices import describe_sending
 from portal.web.responses import flash_and_redirect
 
@@ -32,7 +33,8 @@ class _MessageForm(Form):
     to_supporters = BooleanField(_l("Also email supporters"))
 
 
-for _tag, _name in LANGUAGE_NAMES.items():
+for _tag in LANGUAGES:
+    _name = LazyString(get_localized_language_name, _tag)
     _field = TextAreaField(_l("Message (%(language)s)", language=_name), [Length(max=8_000)])
     setattr(_MessageForm, f"message_{_tag}", _field)
 
