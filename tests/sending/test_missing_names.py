@@ -74,7 +74,7 @@ def test_letter_in_english_prompts_only_for_a_name_in_another_script(site):  # n
 def test_letter_manager_is_told_who_can_translate_the_associations_name(site, office, review):  # noqa: F811
     manager = add_staff("kim@ha.example", Role.case_manager)
     page = site.get(manager, f"/drafts/{office.letter.id}/review")
-    assert "ask an administrator to edit the association’s details" in page
+    assert "管理者に団体情報の編集を依頼してください" in page  # This user reads Japanese.
     assert "missing_name_association" not in page
 
 

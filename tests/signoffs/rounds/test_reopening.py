@@ -174,7 +174,7 @@ def test_pages_point_to_reopening_and_never_reopen_by_accident(site):
     scenario, status = site.scenario, f"/rounds/{voting_site.open_vote(site, pause_at_deadline=True)}"
     deadline, path = f"{scenario.carry(0, 1).deadline + DAY:%Y-%m-%dT%H:%M}", f"{status}/deadline"
     assert "(office@fca.example) to reopen" in site.get(site.member(2), f"{status}/sign")
-    assert "ask a letter manager to reopen" in site.get(scenario.officers[0], status)
+    assert "Keep the signatures, and ask the letter managers" in site.get(scenario.officers[0], status)
     site.post(scenario.staff, path, 422, page=status, deadline=deadline, reason="An extension, posted late.")
     assert site.post(scenario.staff, f"{path}?next=//other.example", deadline=deadline).location == status
     site.get(scenario.staff, f"{path}?next={status}", 303)

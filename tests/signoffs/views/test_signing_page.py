@@ -70,7 +70,8 @@ def test_invited_member_reads_without_joining_and_joins_by_signing(site):
     for link in set(
         re.findall(r'href="(/[^"#]*)', site.get(signatory, path).partition("<main")[2].partition("</main")[0])
     ):
-        assert site.client(signatory).get(link).status_code == 200, link
+        if "?exhibit=" not in link:  # The scenario stores no files.
+            assert site.client(signatory).get(link).status_code == 200, link
     assert not has_joined(site)
     site.get(signatory, site.post(signatory, path, **SIGN).location)
     assert has_joined(site)
