@@ -44,6 +44,7 @@ def render_letter_pdf(
     get_file: Callable[[str], bytes] | None = None,
     *,
     with_cover: bool = True,
+    utc_offsets: Mapping[str, int] | None = None,
 ) -> bytes:
     """Render the unsealed PDF of one edition. A typed letter is a PDF/A-3.
 
@@ -52,7 +53,7 @@ def render_letter_pdf(
     Both are embedded unchanged, the record in canonical form. Of *pictures*, only those that the
     record refers to (`portal.letters.record.images`) are used. If the letter is a finished PDF, *get_file*
     returns it by its digest, and the result starts with its bytes. Its pages cannot be marked, so a draft
-    opens with a cover sheet, unless *with_cover* is false.
+    opens with a cover sheet, unless *with_cover* is false. Up to layout 14, *utc_offsets* replace the zone's.
 
     Raise `portal.lib.pdf.text.characters.MissingGlyphError` or `UnprintableTextError` for text that cannot
     be printed; both are `ValueError` subclasses that name the string. Raise `ValueError` for an unsupported
@@ -60,7 +61,9 @@ def render_letter_pdf(
     """
     if projection["layout"] not in range(OLDEST_LAYOUT, LAYOUT + 1):
         raise ValueError(f"this record is to be laid out by version {projection['layout']}, not {LAYOUT}")
-    letter = LayoutContext(projection, {image.digest: image for image in pictures})
+    letter = LayoutContext(
+        projection, {image.digest: image for image in pictures}, utc_offsets=utc_offsets or {}
+    )
     with use_typesetter(_get_typesetter(letter)):
         canvas = _draw_letter(letter, schedule_csv)
         for attachment in _build_attachments(letter, schedule_csv):

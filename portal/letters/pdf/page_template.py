@@ -79,6 +79,8 @@ class LayoutContext:
     pictures: Mapping[str, PdfImage] = field(default_factory=dict)
     is_for_approval: bool = False
     """Whether this is a signer's copy, which also lists the exhibits that its reader may not see."""
+    utc_offsets: Mapping[str, int] = field(default_factory=dict)
+    """The offsets to use if the record has none. Verification takes them from the file's pages."""
 
     def get_image(self, named: Mapping[str, Any]) -> PdfImage:
         """Return the image for the record's reference *named*. Raise `ValueError` if it was not supplied."""

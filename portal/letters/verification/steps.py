@@ -6,7 +6,7 @@ A *projection* is the part of a letter's record that one edition embeds.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final
@@ -73,8 +73,10 @@ _REVISION_KEYS: Final = ("languages", "prevails", "subject", "sections", "pdf")
 LetterRenderer = Callable[[Mapping[str, Any], bytes, Iterable[PdfImage]], bytes]
 """A function that renders the unsealed PDF from a projection, its schedule and its images.
 
-For a finished PDF it also gets ``get_file``, as `portal.letters.pdf.letter.render_letter_pdf` does.
+It may also get ``get_file`` and ``utc_offsets``, as `portal.letters.pdf.letter.render_letter_pdf` does.
 """
+_Attempt = tuple[Interpreter, dict[str, Any]]
+"""An arithmetic, and further arguments for the renderer."""
 
 
 @dataclass
@@ -310,7 +312,7 @@ def _check_docmdp(context: _VerificationContext) -> VerificationStep:
 def _check_record(context: _VerificationContext, *, seal_outcomes: set[StepOutcome]) -> VerificationStep:
     """Compare the file with a new rendering of its record.
 
-    If they differ, the arithmetics of earlier releases are tried, and then a specimen shows whether the file
+    If they differ, earlier arithmetics and zone data are tried, and then a specimen shows whether the file
     or this installation is at fault. Both are skipped if one of the seal's steps failed (*seal_outcomes*):
     that file is rejected either way.
     """
@@ -335,8 +337,10 @@ def _check_record(context: _VerificationContext, *, seal_outcomes: set[StepOutco
         return _failed_step(name, problem)
     try:
         # A forged record can break the layout in any way, so all its errors give the same result.
-        interpreters = (STANDARD,) if StepOutcome.failed in seal_outcomes else _ARITHMETICS
-        problem = _compare_pages(context, interpreters)
+        attempts = _iter_attempts(context.projection, context.data)
+        problem = _compare_pages(
+            context, [next(attempts)] if StepOutcome.failed in seal_outcomes else attempts
+        )
     except UnreadablePdfError:
         problem = msg("The file’s structure cannot be read.")
     except Exception as error:
@@ -360,8 +364,17 @@ def _check_record(context: _VerificationContext, *, seal_outcomes: set[StepOutco
     )
 
 
-def _compare_pages(context: _VerificationContext, interpreters: Iterable[Interpreter]) -> LazyMessage | None:
-    """Return an error unless the file is its record as one of *interpreters* renders it, plus a seal."""
+def _iter_attempts(projection: Mapping[str, Any], data: bytes) -> Iterator[_Attempt]:
+    """Yield the ways in which a genuine letter may have been rendered, the most likely first."""
+    from portal.letters.verification.printed_offsets import iter_earlier_offsets
+
+    yield from ((interpreter, {}) for interpreter in _ARITHMETICS)
+    for offsets in iter_earlier_offsets(projection, data):
+        yield from ((interpreter, {"utc_offsets": offsets}) for interpreter in _ARITHMETICS)
+
+
+def _compare_pages(context: _VerificationContext, attempts: Iterable[_Attempt]) -> LazyMessage | None:
+    """Return an error unless the file is its record as one of *attempts* renders it, plus a seal."""
     from portal.letters.verification.pdf_reader import PAGES_DIFFER
 
     assert context.pdf is not None
@@ -371,9 +384,11 @@ def _compare_pages(context: _VerificationContext, interpreters: Iterable[Interpr
     revision = 1 if approved else 0
     options = {"get_file": lambda _digest: context.data[: approved["size"]]} if approved else {}
     pictures = context.pdf.read_images(image_digests, revision)
-    for interpreter in interpreters:
+    for interpreter, zone_options in attempts:
         with emulate(interpreter):
-            rendered = context.render(context.projection, context.schedule, pictures, **options)
+            rendered = context.render(
+                context.projection, context.schedule, pictures, **options, **zone_options
+            )
             problem = context.pdf.differs_from(rendered, revision)
         if problem != PAGES_DIFFER:
             return problem

@@ -40,7 +40,7 @@ def to_local_time(letter: LayoutContext, at: str) -> datetime:
 
     From layout 15, the record has the offset of every time in the letter, so no zone data is read.
     """
-    if (seconds := letter.record.get("utc_offsets", {}).get(at)) is not None:
+    if (seconds := letter.record.get("utc_offsets", letter.utc_offsets).get(at)) is not None:
         return datetime.fromisoformat(at).astimezone(timezone(timedelta(seconds=seconds)))
     return datetime.fromisoformat(at).astimezone(ZoneInfo(letter.record.get("time_zone") or "UTC"))
 
