@@ -24,7 +24,7 @@ from portal.works import jobs as works
 def make_worker(house: Installation) -> Worker:
     """Return one worker that runs every job in turn."""
     return _collect_jobs(house).create_worker(
-        Lane.mail, Lane.fast, Lane.slow, Lane.webhooks, Lane.backup, Lane.checkpoint_copy
+        Lane.mail, Lane.letter_mail, Lane.fast, Lane.slow, Lane.webhooks, Lane.backup, Lane.checkpoint_copy
     )
 
 

@@ -20,6 +20,8 @@ class Lane(Enum):
     """Large files and housekeeping."""
     webhooks = auto()
     mail = auto()
+    letter_mail = auto()
+    """Emails to a letter's recipient, which may wait ten minutes for the mail server's reply."""
     backup = auto()
     """The nightly backup, which can take hours."""
     checkpoint_copy = auto()

@@ -1,8 +1,8 @@
 """Send due messages from the outbox by SMTP, through Microsoft Graph or to the local inbox.
 
 The worker leases each message for one attempt and sends it outside any transaction. If the worker dies, the
-message is sent again with the same Message-ID, so that mail clients show it only once. A letter that is
-sent through Graph is the exception: see `portal.notifications.copies`.
+message is sent again with the same Message-ID, so that mail clients show it only once. The letter to its
+recipient is the exception: see `portal.notifications.copies`.
 """
 
 from __future__ import annotations
@@ -170,6 +170,7 @@ def _record_outcome(
     mail: Mailer,
     error: Exception | None,
     more: bool,
+    letters: bool | None,
 ) -> Message | None:
     """Record the outcome of an attempt. With *more*, lease the next message in the same commit.
 
@@ -187,7 +188,7 @@ def _record_outcome(
         else:
             _record_failure(session, act, copy, error)
     is_paused = mail.uses_graph and get_pause(session) is not None  # Another worker may have been throttled.
-    return lease_next(session, act) if more and not is_paused else None
+    return lease_next(session, act, letters=letters) if more and not is_paused else None
 
 
 def _record_failure(session: Session, act: Actor, leased: Message, error: Exception) -> None:
@@ -242,36 +243,39 @@ def _fail_overdue_messages(session: Session, act: Actor, probe: Message) -> None
     session.execute(overdue.values(state=MessageState.failed, secret=None, last_error=probe.last_error))
 
 
-def can_deliver(act: Actor) -> bool:
+def can_deliver(act: Actor, *, letters: bool | None = None) -> bool:
     """Return whether a message is due and there is somewhere to send it. Runs its own read transactions."""
-    return db.read(has_due_message, act) and not mailer.refresh_mailer().awaits_server
+    return db.read(has_due_message, act, letters=letters) and not mailer.refresh_mailer().awaits_server
 
 
-def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) -> int:
+def deliver_due(
+    at: datetime, *, clock: Callable[[], datetime] | None = None, letters: bool | None = None
+) -> int:
     """Send a batch of due messages on one connection and return how many were sent.
 
     The batch is bounded by `MIN_BATCH_SIZE`, `SOFT_TIME_LIMIT`, `HARD_TIME_LIMIT` and the mailer's rate. If
     the mail server cannot be used, the batch ends and the whole queue pauses. This function runs its own
-    transactions, at the time *at* or that of *clock* if it is later.
+    transactions, at the time *at* or that of *clock* if it is later. For *letters*, see `leases`.
     """
 
     def now() -> datetime:
         return max(clock(), at).astimezone(UTC) if clock else at
 
-    if not can_deliver(system_actor(now())):
+    if not can_deliver(system_actor(now()), letters=letters):
         return 0
     mail = mailer.get_mailer()
     mail = replace(mail, branding=cache(mail.branding))  # Read it once per batch.
     started, attempts, sent = time.monotonic(), 0, 0
     with mail.backend.batch() if isinstance(mail.backend, SmtpMailer) else nullcontext() as connection:
         # Lease one message at a time, so that no lease expires while its message is waiting.
-        due = db.run(lease_first, system_actor(now()))
+        due = db.run(lease_first, system_actor(now()), letters=letters)
         while due is not None:
             # A server that was saved during this batch must get the emails that saving it queued.
             if isinstance(mail.backend, InboxMailer):
                 mail = replace(mailer.refresh_mailer(), branding=mail.branding)
-            is_joint = mail.uses_graph and due.template == COVER_NOTE and IN_FLIGHT_KEY not in due.context
-            copies = db.run(claim_copies, system_actor(now()), due=due) if is_joint else [due]
+            copies = [due]
+            if due.template == COVER_NOTE and IN_FLIGHT_KEY not in due.context:
+                copies = db.run(claim_copies, system_actor(now()), due=due, is_joint=mail.uses_graph)
             if not copies:
                 break
             error = _try_send(due, now(), mail, connection or mail.backend, copies)
@@ -281,7 +285,13 @@ def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) ->
             if _is_caused_by_message(error, due, others_sent=sent > 0):
                 error = TemporaryMailError(str(error))
             due = db.run(
-                _record_outcome, system_actor(now()), copies=copies, mail=mail, error=error, more=more
+                _record_outcome,
+                system_actor(now()),
+                copies=copies,
+                mail=mail,
+                error=error,
+                more=more,
+                letters=letters,
             )
     return sent
 

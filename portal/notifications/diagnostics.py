@@ -19,8 +19,8 @@ from portal.notifications.mailer import MailFailure, MailServerError, PermanentM
 from portal.notifications.models import Message
 from portal.notifications.smtp import create_smtp_mailer
 
-_CHECK_SECONDS: Final = 15.0
-"""The time limit of `check_mail_server`, for which an administrator may be waiting."""
+_CHECK_SECONDS: Final = 60.0
+"""The time limit of `check_mail_server`, which allows for a slow greeting. A user may be waiting."""
 
 
 def check_mail_server(settings: Settings) -> LazyMessage | None:

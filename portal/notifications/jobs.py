@@ -1,18 +1,24 @@
-"""The background job that delivers queued mail."""
+"""The background jobs that deliver queued mail."""
 
 from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
+from functools import partial
 
 from portal.jobs.registry import JobRegistry, Lane
 from portal.notifications import delivery
 
 
 def register_jobs(jobs: JobRegistry) -> None:
+    _add_delivery(jobs, Lane.mail, "notifications.deliver", letters=False)
+    _add_delivery(jobs, Lane.letter_mail, "notifications.deliver_letters", letters=True)
+
+
+def _add_delivery(jobs: JobRegistry, lane: Lane, kind: str, *, letters: bool) -> None:
     jobs.add_periodic(
-        Lane.mail,
-        "notifications.deliver",
+        lane,
+        kind,
         every=timedelta(seconds=1),
-        run=lambda act: delivery.deliver_due(act.at, clock=lambda: datetime.now(UTC)) > 0,
-        due=delivery.can_deliver,
+        run=lambda act: delivery.deliver_due(act.at, clock=lambda: datetime.now(UTC), letters=letters) > 0,
+        due=partial(delivery.can_deliver, letters=letters),
     )

@@ -1,4 +1,8 @@
-"""Choose the next message to send, subject to priority, expiry, the sending limits and any pause."""
+"""Choose the next message to send, subject to priority, expiry, the sending limits and any pause.
+
+With *letters*, True selects only the emails that take a letter to its recipient, False only the others, and
+None both.
+"""
 
 from __future__ import annotations
 
@@ -20,16 +24,19 @@ from portal.notifications.queue_status import QUEUE_LOCK, Pause, clear_pause, ge
 
 LEASE: Final = timedelta(minutes=4)
 """Longer than an attempt takes if the server hits a timeout of `SmtpMailer`, even after reconnecting."""
+LETTER_LEASE: Final = LEASE + timedelta(seconds=mailer.LETTER_REPLY_SECONDS)
 
 
-def _is_due(at: datetime) -> sa.ColumnElement[bool]:
+def _is_due(at: datetime, letters: bool | None = None) -> sa.ColumnElement[bool]:
+    is_letter = Message.template == COVER_NOTE
+    is_selected = sa.func.coalesce(sa.cast(letters, sa.Boolean), is_letter) == is_letter
     # During a hold, no letter goes to its recipient, and no receipt can get a checkpoint.
-    is_held = sa.or_(Message.template == COVER_NOTE, Message.template == "signoffs/receipt") & IS_HELD
-    return sa.and_(Message.state == MessageState.queued, Message.next_at <= at, ~is_held)
+    is_held = sa.or_(is_letter, Message.template == "signoffs/receipt") & IS_HELD
+    return sa.and_(Message.state == MessageState.queued, Message.next_at <= at, is_selected, ~is_held)
 
 
-def _select_next(at: datetime, pause: Pause | None) -> sa.Select[str]:
-    due = sa.select(Message.id).where(_is_due(at)).limit(1)
+def _select_next(at: datetime, pause: Pause | None, letters: bool | None) -> sa.Select[str]:
+    due = sa.select(Message.id).where(_is_due(at, letters)).limit(1)
     if pause is None:
         return due.order_by(Message.priority, Message.next_at, Message.id)
     if pause.retry_at > at and pause.is_throttled:
@@ -52,28 +59,28 @@ def _is_rate_exceeded(session: Session, at: datetime) -> bool:
     return bool(in_minute >= rate or in_second >= ceil(rate / 60))
 
 
-def has_due_message(session: Session, act: Actor) -> bool:
+def has_due_message(session: Session, act: Actor, *, letters: bool | None = None) -> bool:
     """Return whether a message can be sent now. Read-only, so that an idle worker takes no write lock."""
-    if session.scalar(sa.select(Message.id).where(_is_due(act.at)).limit(1)) is None:
+    if session.scalar(sa.select(Message.id).where(_is_due(act.at, letters)).limit(1)) is None:
         return False
     pause = get_pause(session)
-    if pause and session.scalar(_select_next(act.at, pause)) is None:
+    if pause and session.scalar(_select_next(act.at, pause, letters)) is None:
         return False
     return not _is_rate_exceeded(session, act.at)
 
 
-def _build_lease(at: datetime, until: datetime, pause: Pause | None) -> sa.Update:
-    first = _select_next(at, pause).with_for_update(skip_locked=True)
+def _build_lease(at: datetime, until: datetime, pause: Pause | None, letters: bool | None) -> sa.Update:
+    first = _select_next(at, pause, letters).with_for_update(skip_locked=True)
     update = sa.update(Message).where(Message.id == first.correlate(None).scalar_subquery())
     return update.values(attempts=Message.attempts + 1, next_at=until, attempted_at=at)
 
 
 @db.prepared_query
-def _lease_statement(at: datetime, until: datetime) -> sa.Executable:
-    return _build_lease(at, until, None).returning(*Message.__table__.columns)
+def _lease_statement(at: datetime, until: datetime, letters: bool | None) -> sa.Executable:
+    return _build_lease(at, until, None, letters).returning(*Message.__table__.columns)
 
 
-def lease_next(session: Session, act: Actor) -> Message | None:
+def lease_next(session: Session, act: Actor, *, letters: bool | None = None) -> Message | None:
     """Lease the next message of a batch for one attempt, unless a sending limit has been reached."""
     mail = mailer.get_mailer()
     if mail.rate or mail.daily_limit:
@@ -82,19 +89,19 @@ def lease_next(session: Session, act: Actor) -> Message | None:
             return None
     if mail.daily_limit:
         postpone_over_limit(session, act.at, mail.daily_limit)
-    return db.first_or_none(_lease_statement(session, act.at, act.at + LEASE))
+    return db.first_or_none(_lease_statement(session, act.at, act.at + LEASE, letters))
 
 
-def lease_first(session: Session, act: Actor) -> Message | None:
+def lease_first(session: Session, act: Actor, *, letters: bool | None = None) -> Message | None:
     """Lease the first message of a batch. During a pause it is the probe, and other workers wait for it."""
     db.acquire_advisory_lock(session, QUEUE_LOCK)
     pause = get_pause(session)
     _fail_expired_secrets(session, act.at)
     if pause is None:
-        return lease_next(session, act)
+        return lease_next(session, act, letters=letters)
     if _is_rate_exceeded(session, act.at):
         return None
-    lease = _build_lease(act.at, act.at + LEASE, pause).returning(Message.id)
+    lease = _build_lease(act.at, act.at + LEASE, pause, letters).returning(Message.id)
     probe_id = session.scalar(lease, execution_options={"synchronize_session": False})
     if probe_id is None:
         return None

@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 from email.message import EmailMessage
 from enum import StrEnum
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from cryptography.fernet import InvalidToken
 
@@ -24,6 +24,12 @@ from portal.notifications.headers import to_ascii_address, to_ascii_domain, to_s
 
 if TYPE_CHECKING:
     from portal.notifications.failures.resend import FailedEmail
+
+CONNECT_SECONDS: Final = 10.0
+REPLY_SECONDS: Final = 45.0
+"""The wait for a mail server's greeting, and for each reply."""
+LETTER_REPLY_SECONDS: Final = 600.0
+"""The wait for the last reply to a letter, which the server may scan first (RFC 5321 §4.5.3.2.6)."""
 
 
 class MailBackend(Protocol):

@@ -16,7 +16,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor
 from portal.notifications.models import Message, MessageState
-from portal.notifications.outbox import OUTCOME_UNKNOWN, WITHDRAWN
+from portal.notifications.outbox import COVER_NOTE, OUTCOME_UNKNOWN, WITHDRAWN
 
 QUEUE_LOCK: Final = "notifications:queue"
 """The advisory lock that serialises changes to the pause and checks of the rate limit."""
@@ -68,7 +68,10 @@ def get_reported_pause(session: Session) -> Pause | None:
 
 @db.prepared_query
 def _query_paused() -> sa.Executable:
-    query = sa.select(Message.paused_since, Message.next_at, Message.last_error).where(
+    # An attempt with a letter can take minutes, so other emails may try the server as soon as it starts.
+    letter_started_at = sa.case((Message.template == COVER_NOTE, Message.attempted_at))
+    retry_at = sa.func.coalesce(letter_started_at, Message.next_at).label("next_at")
+    query = sa.select(Message.paused_since, retry_at, Message.last_error).where(
         Message.paused_since.is_not(None), Message.state.is_not_distinct_from(MessageState.queued)
     )
     return query.limit(1)

@@ -1,8 +1,10 @@
-"""A letter reaches each address once through Microsoft Graph, which has no envelope."""
+"""A letter reaches each address once by SMTP, or through Microsoft Graph, which has no envelope."""
 
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
+from threading import Event
 
 import lxml.html
 import pytest
@@ -15,10 +17,12 @@ from portal.core.ids import new_id
 from portal.correspondence import email_outcomes, letter_email, service
 from portal.correspondence.chronology import get_chronology
 from portal.correspondence.models import Delivery
+from portal.jobs.registry import JobRegistry, Lane
 from portal.notifications.content import composition
 from portal.notifications.copies import claim_copies
 from portal.notifications.delivery import deliver_due
-from portal.notifications.leases import LEASE, lease_first
+from portal.notifications.jobs import register_jobs
+from portal.notifications.leases import LETTER_LEASE, lease_first
 from portal.notifications.mailer import (
     MailFailure,
     MailServerError,
@@ -28,14 +32,20 @@ from portal.notifications.mailer import (
 )
 from portal.notifications.models import Message
 from portal.notifications.outbox import COVER_NOTE, enqueue_message
+from portal.notifications.smtp import SmtpMailer, connection
 from portal.ops.settings import store
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of, small_app
 from tests.correspondence.issued_letter import issue_or_restore
 from tests.letters.world import copy_app_keys
+from tests.notifications.conftest import relay
+from tests.notifications.relay import HANG_UP
 from tests.support.microsoft import use_microsoft
 from tests.support.scenarios.mail_queue import Backend, GraphBackend, enqueue_mail, use_backend
 from tests.support.scenarios.races import together
+from tests.support.tiers import PATIENCE
+
+__all__ = ["relay"]
 
 TO, SECOND, THIRD = "legal@recipient.example", "board@recipient.example", "clerk@recipient.example"
 ALL, CC = f"{TO}, {SECOND}, {THIRD}", "counsel@firm.example"
@@ -296,9 +306,76 @@ def test_letter_is_not_repeated_after_the_worker_dies_mid_request(desk, next_bac
     backend = use_backend(next_backend())
     desk.work()
     assert desk.states() == ["queued"] * 3
-    desk.work(seconds=LEASE.total_seconds() + 1)
+    desk.work(seconds=LETTER_LEASE.total_seconds() + 1)
     assert list_requests(backend) == []
     assert [delivery.is_outcome_unknown for delivery in desk.deliveries()] == [True] * 3
+
+
+@pytest.mark.parametrize(
+    "reply", [HANG_UP, *(pytest.param(text, marks=pytest.mark.variation) for text in ("garbled", "250-ok"))]
+)
+def test_letter_is_not_repeated_if_the_smtp_reply_is_lost(desk, relay, monkeypatch, reply):
+    monkeypatch.setattr(connection, "LETTER_REPLY_SECONDS", 0.2)  # The rest of "250-ok" never comes.
+    use_backend(SmtpMailer(relay.url))
+    relay.replies["."] = reply
+    desk.send([TO], [CC])
+    for hours in range(3):
+        deliver_due(now(hours=hours).at, letters=True)
+    desk.work()
+    assert [relay.commands.count(f"RCPT TO:<{address}>") for address in (TO, CC)] == [1, 1]
+    assert [delivery.is_outcome_unknown for delivery in desk.deliveries()] == [True, True]
+
+
+def test_only_the_copy_in_flight_is_unknown_after_the_worker_dies_on_smtp(desk):
+    backend = use_backend(Backend(SystemExit()))
+    desk.send()
+    with pytest.raises(SystemExit):
+        desk.work()
+    desk.work(minutes=10)
+    assert desk.states() == ["queued", "dispatched", "dispatched"]  # Its worker may still be waiting.
+    desk.work(seconds=LETTER_LEASE.total_seconds() + 1)
+    assert len(list_requests(backend)) == 3
+    assert [delivery.is_outcome_unknown for delivery in desk.deliveries()] == [True, False, False]
+
+
+@pytest.mark.variation
+def test_only_the_letter_waits_for_a_slow_reply(desk, relay):
+    use_backend(SmtpMailer(relay.url, timeout=0.5))
+    relay.delays["."] = partial(Event().wait, 1)
+    desk.send([TO])
+    enqueue_mail(template="test", context={}, at=now().at)
+    desk.work()
+    assert desk.states() == ["dispatched"]
+    assert "did not confirm the email" in desk.read("/messages")
+
+
+@pytest.mark.both_databases
+@pytest.mark.parametrize("follows_outage", [False, pytest.param(True, marks=pytest.mark.variation)])
+def test_other_email_is_sent_while_the_letter_awaits_its_reply(desk, relay, follows_outage):
+    def hold_reply():
+        relay.delays.clear()
+        received.set()
+        released.wait(PATIENCE)
+
+    jobs, received, released = JobRegistry(), Event(), Event()
+    register_jobs(jobs)
+    desk.send([TO])
+    if follows_outage:  # The letter is then the one that tries the server.
+        use_backend(Backend(OSError("down")))
+        desk.work()
+    use_backend(SmtpMailer(relay.url))
+    relay.delays["."], at = hold_reply, now(minutes=1).at
+    jobs.create_worker(Lane.mail).run_once(at)
+    assert relay.recipients == []
+    with ThreadPoolExecutor() as pool:
+        letter = pool.submit(jobs.create_worker(Lane.letter_mail).run_once, at)
+        assert received.wait(PATIENCE)
+        enqueue_mail(to=SECOND, template="test", context={}, at=at)
+        jobs.create_worker(Lane.mail).run_once(at + timedelta(seconds=1))
+        released.set()
+        letter.result()
+    desk.work()
+    assert (relay.recipients, desk.states()) == ([TO, SECOND], ["dispatched"])
 
 
 def test_copies_that_went_by_smtp_are_left_out(desk):

@@ -58,7 +58,7 @@ class ExternalService:
 class Mail(ExternalService):
     """A queued message is sent once the mail server accepts it."""
 
-    seconds = 10.0
+    seconds = SmtpMailer.timeout
 
     def __init__(self, request):
         request.getfixturevalue("inbox")

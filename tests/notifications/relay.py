@@ -30,6 +30,7 @@ def write_certificate(path):
 class Relay(socketserver.ThreadingTCPServer):
     """Accepts everything, unless ``replies`` has an entry for the command line or its verb ("." ends DATA).
 
+    ``delays`` maps "greeting" or "." to a function that is called before that reply.
     With a *folder*, it also saves each message there as an ``.eml`` file.
     """
 
@@ -40,6 +41,7 @@ class Relay(socketserver.ThreadingTCPServer):
         self.port, self.folder = self.server_address[1], folder
         self.url = f"smtp://localhost:{self.port}"
         self.replies, self.commands, self.messages, self.credentials = {}, [], [], []
+        self.delays = {}
         self.connections, self.tls, self.session_limit = 0, None, None
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
@@ -61,11 +63,16 @@ class _Session(socketserver.BaseRequestHandler):
         self.server.connections += 1
         self.reader, self.accepted, self.recipient = self.request.makefile("rb"), 0, None
         with suppress(OSError):
+            self.wait("greeting")
             self.reply("220 ready")
             while (line := self.reader.readline()) and self.answer(line.decode().strip()):
                 pass
         self.reader.close()
         self.request.close()
+
+    def wait(self, step):
+        if delay := self.server.delays.get(step):
+            delay()
 
     def reply(self, text):
         if text != HANG_UP:
@@ -110,4 +117,5 @@ class _Session(socketserver.BaseRequestHandler):
                 partial = self.server.folder / f"{time.time_ns()}.part"
                 partial.write_bytes(b"".join(lines))
                 partial.rename(partial.with_suffix(".eml"))
+        self.wait(".")
         return self.reply(self.server.replies.get(".", "250 accepted"))

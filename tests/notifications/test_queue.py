@@ -105,12 +105,14 @@ def test_a_message_that_looks_like_an_outage_does_not_block_the_others(configure
     assert (status().paused_since, status().queued, list_message_rows()[0].attempts) == (None, 1, 2)
 
 
-def test_unconfirmed_email_is_not_retried_immediately(configure, relay):
+def test_unconfirmed_email_pauses_the_queue_and_gets_two_attempts(configure, relay):
     configure(relay.url)
     relay.replies["."] = HANG_UP
-    add_many(2)
-    assert deliver_due(AT) == 0
-    assert (relay.commands.count("DATA "), [row.attempts for row in list_message_rows()]) == (2, [1, 1])
+    add_many(1)
+    assert (deliver_due(AT), status().paused_since, relay.commands.count("DATA ")) == (0, AT, 1)
+    for hours in range(1, 4):
+        deliver_due(after(hours=hours))
+    assert (relay.commands.count("DATA "), status().failed) == (2, 1)
 
 
 def test_an_outage_is_retried_for_five_days(database, inbox):

@@ -5,6 +5,7 @@ import email.policy
 import json
 import socket
 import threading
+import time
 from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from urllib.parse import parse_qsl
@@ -20,7 +21,7 @@ from portal.lib.http_client import EgressPolicy
 from portal.notifications import mailer, outbox
 from portal.notifications.delivery import deliver_due
 from portal.notifications.diagnostics import check_mail_server, send_test_email
-from portal.notifications.smtp import oauth, transport
+from portal.notifications.smtp import connection, oauth, transport
 from tests.notifications.relay import HANG_UP, write_certificate
 from tests.notifications.test_queue import add_code, add_many, after
 from tests.support.scenarios.mail_queue import AT, enqueue_mail, list_message_rows
@@ -222,6 +223,33 @@ def test_international_domains_and_names_are_sent_in_ascii(configure, relay, dom
     assert relay.commands[:2] == ["EHLO portal.alliance.example", f"MAIL FROM:<portal@{encoded}>"]
     assert message["Message-ID"].strip() == f"<{list_message_rows()[0].id}@{encoded}>"
     assert message["X-Rensho-Message-Id"] == list_message_rows()[0].id
+
+
+def test_greeting_may_take_longer_than_connecting(configure, relay, monkeypatch):
+    monkeypatch.setattr(connection, "CONNECT_SECONDS", 0.05)
+    relay.delays["greeting"] = lambda: time.sleep(0.1)
+    settings = configure(relay.url)
+    assert check_mail_server(settings) is None
+    send_test_email(settings, "aya@mizuki.example", "en")
+    enqueue_mail()
+    assert (deliver_due(AT), len(relay.messages)) == (1, 2)
+
+
+@pytest.mark.variation
+def test_email_whose_content_was_never_requested_has_no_unknown_outcome(configure, relay):
+    configure(relay.url)
+    relay.replies["DATA"] = HANG_UP
+    enqueue_mail()
+    assert [deliver_due(after(hours=hours)) for hours in range(3)] == [0] * 3
+    relay.replies.clear()
+    assert deliver_due(after(hours=3)) == 1
+
+
+@pytest.mark.variation
+def test_lines_that_start_with_a_dot_arrive_unchanged(relay):
+    content = b"From: a@alliance.example\r\nTo: b@mizuki.example\r\n\r\n.\r\n..one\r\n.\r\n"
+    transport.SmtpMailer(relay.url).send("x", email.message_from_bytes(content, policy=email.policy.SMTP))
+    assert relay.messages == [("b@mizuki.example", content)]
 
 
 def test_failed_connection_suggests_the_next_step(configure, relay, tmp_path):

@@ -257,14 +257,15 @@ def test_each_page_looks_up_unseen_tasks_with_one_indexed_query(app, scenario):
 
 
 @pytest.mark.variation
-def test_every_job_kind_is_assigned_to_exactly_one_of_the_four_workers(app):
+def test_every_job_kind_is_assigned_to_exactly_one_of_the_five_workers(app):
     installation = app.extensions["rensho-house"]
-    fast, slow, webhooks, mail = workers = make_workers(installation)
+    fast, slow, webhooks, mail, letter_mail = workers = make_workers(installation)
     combined = make_worker(installation)
     assert sorted(kind for worker in workers for kind in worker._handlers) == sorted(combined._handlers)
     # An unresponsive receiver or IMAP server delays nothing that a user waits for.
     assert list(webhooks._handlers) == ["api.webhook", "mailbox.check", "mail.renew_sign_in"]
     assert list(mail._handlers) == ["notifications.deliver"]  # The same holds for a slow mail server.
+    assert list(letter_mail._handlers) == ["notifications.deliver_letters"]
     assert tasks.RUN_JOB in slow._handlers
     assert "letters.seal" in fast._handlers
     assert fast._endless == combined._endless == {"letters.seal", "letters.archive"}

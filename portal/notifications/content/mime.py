@@ -73,6 +73,11 @@ class OutgoingEmail(EmailMessage):
                 part.set_boundary(f"{_BOUNDARY_PREFIX}{number}_")
 
 
+def is_letter(message: EmailMessage) -> bool:
+    """Return whether *message* takes a letter to its recipient or to someone who is copied."""
+    return isinstance(message, OutgoingEmail) and message.envelope_recipient is not None
+
+
 def _to_ascii_name(filename: str) -> str:
     """Return a name that needs neither encoding nor folding. A long one keeps its start and its end."""
     name = unicodedata.normalize("NFKD", filename).encode("ascii", "ignore").decode()

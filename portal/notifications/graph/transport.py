@@ -18,9 +18,15 @@ from typing import Any, ClassVar, Final, cast
 
 from portal.config import Settings
 from portal.lib import http_client
-from portal.notifications.content.mime import OutgoingEmail
+from portal.notifications.content.mime import is_letter
 from portal.notifications.graph import sign_in
-from portal.notifications.mailer import MailFailure, MailServerError, PermanentMailError, UnknownOutcomeError
+from portal.notifications.mailer import (
+    LETTER_REPLY_SECONDS,
+    MailFailure,
+    MailServerError,
+    PermanentMailError,
+    UnknownOutcomeError,
+)
 
 _MAX_REQUEST_BYTES: Final = 4 * 1024 * 1024
 _TOO_LARGE: Final = "the email is too large for Microsoft 365, which accepts 4 MB including encoding"
@@ -51,15 +57,16 @@ class GraphMailer:
     def send(self, name: str, message: EmailMessage) -> None:  # noqa: ARG002 - the message has its id
         """Send *message*. Raises `PermanentMailError`, `UnknownOutcomeError` or `MailServerError`."""
         # Only the letter to its recipient is kept. It has no secrets, and shows staff whether it went out.
-        is_letter = isinstance(message, OutgoingEmail) and message.envelope_recipient is not None
-        request = {"message": _convert_message(message), **({} if is_letter else {"saveToSentItems": False})}
+        options = {} if is_letter(message) else {"saveToSentItems": False}
+        request = {"message": _convert_message(message), **options}
         body = json.dumps(request, ensure_ascii=False).encode()
         if len(body) > _MAX_REQUEST_BYTES:
             raise PermanentMailError(_TOO_LARGE)
         token, replace_at = _access_tokens.get(self._cache_key, ("", float("-inf")))
-        response = _post(body, token if time.monotonic() < replace_at else self.refresh())
+        seconds = LETTER_REPLY_SECONDS if is_letter(message) else _TIMEOUT
+        response = _post(body, token if time.monotonic() < replace_at else self.refresh(), seconds)
         if response.status == 401:  # An access token can be revoked before it expires.
-            response = _post(body, self.refresh())
+            response = _post(body, self.refresh(), seconds)
         if response.status != 202:
             raise _classify_response(response)
 
@@ -86,7 +93,7 @@ def create_graph_mailer(settings: Settings) -> GraphMailer:
     return GraphMailer(app, settings.mail, settings.mail_oauth_refresh_token, settings.on_mail_token_rotation)
 
 
-def _post(body: bytes, access_token: str) -> http_client.OutboundResponse:
+def _post(body: bytes, access_token: str, seconds: float) -> http_client.OutboundResponse:
     transmitted = Event()
     try:
         return http_client.send_request(
@@ -95,7 +102,7 @@ def _post(body: bytes, access_token: str) -> http_client.OutboundResponse:
             headers={"Authorization": f"Bearer {access_token}", "Content-Type": "application/json"},
             body=body,
             reach=sign_in.EGRESS_POLICY,
-            seconds=_TIMEOUT,
+            seconds=seconds,
             most_bytes=100_000,
             on_sent=transmitted.set,
         )

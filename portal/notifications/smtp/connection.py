@@ -11,8 +11,16 @@ from email.message import EmailMessage
 from email.utils import getaddresses
 
 from portal.lib.http_client import EgressPolicy, open_socket
-from portal.notifications.content.mime import OutgoingEmail
-from portal.notifications.mailer import MailFailure, MailServerError, PermanentMailError, TemporaryMailError
+from portal.notifications.content.mime import OutgoingEmail, is_letter
+from portal.notifications.mailer import (
+    CONNECT_SECONDS,
+    LETTER_REPLY_SECONDS,
+    MailFailure,
+    MailServerError,
+    PermanentMailError,
+    TemporaryMailError,
+    UnknownOutcomeError,
+)
 from portal.notifications.smtp.replies import classify_reply, format_reply
 
 
@@ -36,9 +44,10 @@ class SmtpConnection(smtplib.SMTP):
     def _get_socket(self, host: str, port: int, timeout: float) -> socket.socket:
         """Open the socket. `smtplib.SMTP_SSL` overrides the same method."""
         if self._policy is None:
-            raw_socket = socket.create_connection((host, port), timeout)
+            raw_socket = socket.create_connection((host, port), CONNECT_SECONDS)
         else:
-            raw_socket = open_socket(host, port, reach=self._policy, seconds=timeout)
+            raw_socket = open_socket(host, port, reach=self._policy, seconds=CONNECT_SECONDS)
+        raw_socket.settimeout(timeout)
         if self._on_open:
             self._on_open(raw_socket)
         return self._tls.wrap_socket(raw_socket, server_hostname=host) if self._tls else raw_socket
@@ -46,8 +55,9 @@ class SmtpConnection(smtplib.SMTP):
     def submit(self, message: EmailMessage) -> None:
         """Send *message* to its recipient.
 
-        Raises `PermanentMailError` or `TemporaryMailError` if the failure concerns this message, and
-        `OSError` if the server cannot be used and has certainly not accepted it.
+        Raises `PermanentMailError` or `TemporaryMailError` if the failure concerns this message,
+        `UnknownOutcomeError` if the server may have accepted it, and `OSError` if it cannot be used and has
+        certainly not.
         """
         sender, recipient = (getaddresses([str(message[name])])[0][1] for name in ("From", "To"))
         if isinstance(message, OutgoingEmail):
@@ -64,24 +74,35 @@ class SmtpConnection(smtplib.SMTP):
             raise MailServerError(format_reply(code, text), MailFailure.sender)
         code, text = self.rcpt(recipient)
         if code in {250, 251}:
-            code, text = self._send_content(content)
-            if code == 250:
-                return
+            code, text = self.docmd("DATA")
+            if code == 354:
+                seconds = LETTER_REPLY_SECONDS if is_letter(message) else self.timeout
+                code, text = self._send_content(content, seconds)
+                if code == 250:
+                    return
         error = classify_reply(code, text)
         if not isinstance(error, MailServerError):
             with suppress(OSError):  # The next message notices a lost connection.
                 self.rset()
         raise error
 
-    def _send_content(self, content: bytes) -> tuple[int, bytes | str]:
+    def _send_content(self, content: bytes, seconds: float) -> tuple[int, bytes]:
+        """Return the server's acceptance or rejection. `data` cannot tell whether the end was transmitted."""
+        assert self.sock is not None
+        self.sock.settimeout(seconds)
         try:
-            return self.data(content)
-        except smtplib.SMTPDataError as error:
-            return error.smtp_code, error.smtp_error
+            self.send(content.replace(b"\n.", b"\n..").removesuffix(b"\r\n") + b"\r\n.\r\n")
         except OSError as error:
-            # The server may have accepted the message, so it must not be repeated at once.
+            raise TemporaryMailError(f"the mail server did not take the whole email: {error}") from error
+        try:
+            code, text = self.getreply()
+            if code != 250 and code < 400:
+                raise smtplib.SMTPException(format_reply(code, text))
+        except OSError as error:
             self.close()
-            raise TemporaryMailError(f"the mail server did not confirm the email: {error}") from error
+            raise UnknownOutcomeError(f"the mail server did not confirm the email: {error}") from error
+        self.sock.settimeout(self.timeout)
+        return code, text
 
     def disconnect(self) -> None:
         """Send QUIT if possible, and close the connection."""

@@ -21,7 +21,7 @@ from portal.config import LOOPBACK, Settings
 from portal.config.mail import DEFAULT_SENDER, split_sender
 from portal.lib.http_client import PUBLIC_ONLY, AddressNotAllowedError, EgressPolicy
 from portal.notifications.headers import to_ascii_domain
-from portal.notifications.mailer import MailFailure, MailServerError
+from portal.notifications.mailer import REPLY_SECONDS, MailFailure, MailServerError
 from portal.notifications.smtp.connection import SmtpConnection
 from portal.notifications.smtp.oauth import OAuthClient
 from portal.notifications.smtp.replies import format_reply
@@ -35,14 +35,8 @@ class SmtpMailer:
     """A backend that sends by SMTP: ``smtp://user:password@host:587`` or ``smtps://host:465``."""
 
     url: str = field(repr=False)
-    timeout: float = 10.0
-    """The timeout in seconds for connecting and for each reply up to authentication."""
-    taking: float = 45.0
-    """The timeout in seconds for each reply about the message.
-
-    A server may scan a message that it has received before acknowledging it, so timing out early causes
-    duplicates (RFC 5321 §4.5.3.2.6).
-    """
+    timeout: float = REPLY_SECONDS
+    """The timeout in seconds for the greeting and for each reply, except the last one to a letter."""
     username: str = ""
     """The user name, unless the URL has one."""
     password: str = field(default="", repr=False)
@@ -148,8 +142,6 @@ class SmtpMailer:
             except BaseException:
                 server.close()
                 raise
-        assert server.sock is not None
-        server.sock.settimeout(self.taking)
         return server
 
     def _greet(self, server: smtplib.SMTP) -> None:
