@@ -34,6 +34,7 @@ PARTS = (
     "finished_pdf",
     "published_list",
     "votes",
+    "rush",
     "memory",
 )
 OPTIONAL_PARTS = ("works", "seals", "current_copy")

@@ -5,6 +5,7 @@
 
 import json
 import re
+import ssl
 import sys
 import tempfile
 import time
@@ -33,20 +34,23 @@ from tests.faults.workload import AcknowledgedWork, SimulatedUsers, audit_work, 
 LETTER = "# Harbour fees\n\nDear Minister,\n\nPlease keep the fees as they are.\n\nYours sincerely,"
 NODES = ("web1", "web2", "worker1")
 TIMEOUT = 300
-"""Seconds to wait for email."""
+"""Seconds to wait for an email or a page."""
 
 
 class Inbox:
-    """The link and the codes that each address has received."""
+    """The link and the codes that each address has received, and how long each code took."""
 
     def __init__(self) -> None:
         self.links: dict[str, str] = {}
         self.codes: defaultdict[str, SimpleQueue[str]] = defaultdict(SimpleQueue)
+        self.asked_at: dict[str, float] = {}
+        self.waits: dict[str, float] = {}
 
     def receive(self, data: bytes) -> None:
         message = message_from_bytes(data, policy=policy.default)
         address, text = message["To"].addresses[0].addr_spec, message.get_body(("plain",)).get_content()
         if code := re.search(r"(?m)^\s*(\d{6})\s*$", text):
+            self.waits[address] = time.monotonic() - self.asked_at[address]
             self.codes[address].put(code[1])
         elif link := re.search(r"/sign/[\w-]+", text):
             self.links.setdefault(address, link[0])
@@ -77,11 +81,12 @@ def _send_letter(coalition: Coalition, companies: int) -> dict[str, str]:
     return {letter.id: round_.id}
 
 
-def _sign(topology: Topology, inbox: Inbox, number: int) -> tuple[str, str]:
+def _sign(url: str, trust: ssl.SSLContext | None, inbox: Inbox, number: int) -> tuple[str, str]:
     """Go from the link to the receipt in a new browser. Return the form's key and the sign-off's ID."""
-    browser = Browser(topology.url, topology.trust, "", address=SimulatedUsers.source_address(number))
+    browser = Browser(url, trust, "", seconds=TIMEOUT, address=SimulatedUsers.source_address(number))
     link, codes, key = inbox.links[_get_address(number)], inbox.codes[_get_address(number)], new_id()
     answer = read_defaults(browser.get(link).text) | {"title": "Counsel", "task": "", "key": key}
+    inbox.asked_at[_get_address(number)] = time.monotonic()
     fields = hidden_fields(browser.post(link, answer | {"naming": "public"}).text)
     receipt = browser.post(f"{link}/code", fields | {"email_code": codes.get(timeout=TIMEOUT)}).location
     assert "Your answer has been recorded." in browser.get(receipt).text
@@ -115,7 +120,7 @@ def measure(clients: int, companies: int) -> dict[str, float]:
         use_standard_assurance()
         work = AcknowledgedWork(sent=_send_letter(coalition, clients + companies))
         _wait_for_email()
-        sign = partial(_sign, topology, inbox)
+        sign = partial(_sign, topology.url, topology.trust, inbox)
         work.signed.update(pool.map(sign, range(clients)))
         started = time.monotonic()
         work.signed.update(pool.map(sign, range(clients, clients + companies)))

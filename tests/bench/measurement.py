@@ -46,6 +46,8 @@ class Goal(StrEnum):
     works_import = "Importing 100,000 works"
     votes = "Sign-offs a second by link and code, PostgreSQL"
     vote_faults = "Sign-offs lost or doubled under that load"
+    rush = "200 companies sign at once by link and code"
+    rush_codes = "The wait for a code in that rush, 95th percentile"
     memory = "Web worker's resident memory after the crawl"
     private_memory = "Web worker's private memory after the crawl"
 

@@ -6,6 +6,7 @@ import re
 import ssl
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from html import unescape
 from urllib.parse import urlencode, urlsplit
 
@@ -39,12 +40,13 @@ class Browser:
     """A client that keeps its connection and cookie. Raises `OSError` on an incomplete response."""
 
     url: str
-    trust: ssl.SSLContext
+    trust: ssl.SSLContext | None
+    """None for plain HTTP."""
     cookie: str
     seconds: float = 30
     address: str = ""
     """The local source IP address, or empty for any."""
-    _connection: http.client.HTTPSConnection | None = None
+    _connection: http.client.HTTPConnection | None = None
 
     def get(self, path: str) -> PortalResponse:
         """Load a page."""
@@ -70,14 +72,15 @@ class Browser:
         if self._connection is None:
             parts = urlsplit(self.url)
             assert parts.hostname
-            self._connection = http.client.HTTPSConnection(
+            secure = partial(http.client.HTTPSConnection, context=self.trust)
+            self._connection = (secure if self.trust else http.client.HTTPConnection)(
                 parts.hostname,
                 parts.port,
                 timeout=self.seconds,
-                context=self.trust,
                 source_address=(self.address, 0) if self.address else None,
             )
-        headers = {"Cookie": f"__Host-rensho={self.cookie}", "Origin": self.url, "Referer": self.url + path}
+        name = "__Host-rensho" if self.trust else "rensho"
+        headers = {"Cookie": f"{name}={self.cookie}", "Origin": self.url, "Referer": self.url + path}
         if body is not None:
             headers["Content-Type"] = content_type
         try:
@@ -89,7 +92,7 @@ class Browser:
             self._connection = None
             raise ConnectionError(f"{method} {path}: {error!r}") from error
         for header in response.headers.get_all("Set-Cookie") or ():
-            if match := re.match(r"__Host-rensho=([^;]+)", header):
+            if match := re.match(rf"{name}=([^;]+)", header):
                 self.cookie = match[1]
         return PortalResponse(response.status, urlsplit(response.getheader("Location") or "").path, text)
 

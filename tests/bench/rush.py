@@ -1,0 +1,47 @@
+"""Benchmark a rush on a default installation: every company opens its link at the same moment."""
+
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+from statistics import quantiles
+
+from portal.config import ROOT
+from tests.bench import link_load
+from tests.bench.measurement import Attempts, Goal, Row
+from tests.bench.release import compile_sources
+from tests.cli.runner import build_environment
+from tests.faults.coalition import build_coalition, open_portal
+from tests.faults.signing import use_standard_assurance
+from tests.faults.workload import mail_server
+from tests.support.servers import running_portal
+
+
+def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
+    """Time the rush in new installations."""
+    compile_sources(ROOT)
+    companies, times = (2, 1) if trial else (200, 3)
+    totals, waits = zip(*(_measure(folder / str(number), companies) for number in range(times)), strict=True)
+    yield Row(Goal.rush, Attempts(totals), 60)
+    yield Row(Goal.rush_codes, Attempts(waits), 5)
+
+
+def _measure(data: Path, companies: int) -> tuple[float, float]:
+    """Return the seconds until the last receipt page, and the 95th percentile of the wait for a code."""
+    inbox = link_load.Inbox()
+    with (
+        mail_server(inbox.receive) as (url, _arrived),
+        running_portal(data, RENSHO_MAIL=url, RENSHO_MAIL_FROM="office@faults.example") as portal,
+        open_portal(build_environment(**portal.settings)) as app,
+        ThreadPoolExecutor(companies) as pool,
+    ):
+        coalition = build_coalition(app.extensions["rensho-house"], companies=3)
+        use_standard_assurance()
+        link_load._send_letter(coalition, companies)
+        link_load._wait_for_email()
+        started = time.monotonic()
+        receipts = set(pool.map(partial(link_load._sign, portal.url, None, inbox), range(companies)))
+        seconds = time.monotonic() - started
+    assert len(receipts) == len(inbox.waits) == companies
+    return seconds, quantiles(inbox.waits.values(), n=20, method="inclusive")[-1]
