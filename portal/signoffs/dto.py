@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import cached_property
 from typing import Any, Final
 
@@ -310,6 +310,10 @@ class RoundView:
         return (
             self.state is RoundState.open and at < self.deadline and not (self.superseded or self.is_paused)
         )
+
+    def is_deadline_near(self, at: datetime) -> bool:
+        """Return True if the round accepts answers, but for at most another hour."""
+        return self.accepts_answers(at) and self.deadline - at <= timedelta(hours=1)
 
     @property
     def can_resolve_reservations(self) -> bool:

@@ -200,6 +200,17 @@ def add_comment(
     return _to_comment_view(act, row, load_authors(session, act, [row], settings)[row.id], hold_reasons)
 
 
+def is_repeated_comment(
+    session: Session, act: Actor, *, revision_id: str, place: PassageLocation, text: str, since: datetime
+) -> bool:
+    """Return True if the actor has written this very comment since the given time."""
+    query = sa.select(Comment.id).where(Comment.written_at >= since, Comment.written_by == act.person_id)
+    query = query.filter_by(
+        revision_id=revision_id, section_id=place[0], block_id=place[1], member_id=act.member_id
+    )
+    return session.scalar(query.filter_by(text=clean_comment_text(text, "text")).limit(1)) is not None
+
+
 def _notify_reply(session: Session, act: Actor, reply: Comment, letter: service.LetterView) -> None:
     """Email the member whom staff answered, if they can read the reply. At Strict, it is not quoted."""
     row = reply

@@ -33,6 +33,7 @@ WRONG_CODE_MESSAGE: Final = msg(
 MAX_LIVE_CODES: Final = 3
 """How many emailed codes are accepted at a time. Another ends the oldest."""
 _KIND: Final = "sign-in-code"
+_ACCEPTED_KIND: Final = "accepted-code"
 _DIGITS: Final = 10
 
 
@@ -85,10 +86,11 @@ def consume_code(session: Session, act: Actor, *, email: str, browser_token: str
     """
     guesses = _get_limits("sign-in-code-guess", act, email)
     rate_limits.count_attempt(session, act, limits=guesses)
-    if not redeem_code(session, act, browser_token, email, code):
+    if redeem_code(session, act, browser_token, email, code):
+        rate_limits.refund_attempt(session, act, limits=_get_limits("sign-in-code-email", act, email))
+    elif not is_repeated_code(session, act, browser_token, email, code):
         return False
     rate_limits.refund_attempt(session, act, limits=guesses)
-    rate_limits.refund_attempt(session, act, limits=_get_limits("sign-in-code-email", act, email))
     return True
 
 
@@ -102,7 +104,21 @@ def redeem_code(session: Session, act: Actor, browser_token: str, subject: str, 
     challenges.invalidate_matching_challenges(
         session, act, kind=_KIND, data=_identify_asker(browser_token, subject)
     )
+    record_accepted_code(session, act, browser_token, subject, code)
     return True
+
+
+def record_accepted_code(session: Session, act: Actor, browser_token: str, subject: str, code: str) -> None:
+    """Let this browser, and no other, send the code again, as after a double click or a lost response."""
+    token = digest_of([_ACCEPTED_KIND, _combine(browser_token, subject, code)])
+    if browser_token:
+        challenges.issue_challenge(session, act, kind=_ACCEPTED_KIND, valid_for=CODE_LIFETIME, token=token)
+
+
+def is_repeated_code(session: Session, act: Actor, browser_token: str, subject: str, code: str) -> bool:
+    """Return True if this code was recently accepted from this browser. The caller limits the guesses."""
+    token = digest_of([_ACCEPTED_KIND, _combine(browser_token, subject, code)])
+    return challenges.peek_challenge(session, act, kind=_ACCEPTED_KIND, token=token) is not None
 
 
 def _get_limits(name: str, act: Actor, email: str) -> tuple[rate_limits.RateLimit, ...]:

@@ -33,10 +33,11 @@ def check_invitation_code(session: Session, act: Actor, *, token: str, browser_t
     row = _lock_for_code(session, act, token)
     limits = rate_limits.get_rate_limits("code-guess", act, request=row.id)
     rate_limits.count_attempt(session, act, limits=limits)
-    if not emailed_codes.redeem_code(session, act, browser_token, row.id, code):
+    if emailed_codes.redeem_code(session, act, browser_token, row.id, code):
+        row.wrong_codes = 0
+    elif not emailed_codes.is_repeated_code(session, act, browser_token, row.id, code):
         row.wrong_codes += 1
         return False
-    row.wrong_codes = 0
     rate_limits.refund_attempt(session, act, limits=limits)
     return True
 

@@ -170,10 +170,21 @@ def _render_code(
 ) -> tuple[str, int]:
     form.email_code.data = ""
     names = {current_actor().language: form.organisation.data}
-    link = {"subject": page.round.subject, "masked_email": form.email.data, "member_names": names}
+    link = {
+        "subject": page.round.subject,
+        "masked_email": form.email.data,
+        "member_names": names,
+        "round": page.round,
+    }
     resent = request.form.get("do") == "resend"
     html = render_template(
-        form.template, link=link, action=request.path, form=form, problems=problems, resent=resent
+        form.template,
+        link=link,
+        action=request.path,
+        form=form,
+        problems=problems,
+        resent=resent,
+        at=current_actor().at,
     )
     return html, 200
 

@@ -20,6 +20,7 @@ from portal.drafting.sent_drafts import map_last_drafts
 from portal.drafting.text.alignment import PassageLocation
 from portal.drafting.visibility import Audience
 from portal.evidence.service import load_exhibits
+from portal.identity.login.emailed_codes import CODE_LIFETIME
 from portal.members import service as members
 from portal.signoffs import emails, tally
 from portal.signoffs.answers.exhibits import ListedExhibit, as_link_reader, list_letter_exhibits
@@ -301,10 +302,18 @@ def _list_stage_exhibits(session: Session, act: Actor, stage: Stage) -> list[Lis
 
 def comment_on_letter(
     session: Session, act: Actor, *, revision_id: str, language: str, place: PassageLocation, text: str
-) -> comments.CommentView:
-    """Join the campaign if necessary, and add a comment that only staff and the member can see."""
+) -> None:
+    """Join the campaign if necessary, and add a comment that only staff and the member can see.
+
+    A comment that is sent again with its emailed code is added once.
+    """
     join_letter(session, act, letter_id=drafting.load_revision(session, revision_id).letter_id)
-    return comments.add_comment(
+    since = act.at - CODE_LIFETIME
+    if comments.is_repeated_comment(
+        session, act, revision_id=revision_id, place=place, text=text, since=since
+    ):
+        return
+    comments.add_comment(
         session,
         act,
         revision_id=revision_id,

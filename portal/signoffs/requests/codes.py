@@ -28,7 +28,9 @@ from portal.identity.login.emailed_codes import (
     MAX_LIVE_CODES,
     MAX_WRONG_CODES,
     WRONG_CODE_MESSAGE,
+    is_repeated_code,
     queue_code_email,
+    record_accepted_code,
 )
 from portal.identity.login.step_up import SIGN_IN_GRACE
 from portal.members.invitations.joining import join_by_code
@@ -92,38 +94,44 @@ def consume_code(
     *,
     counter: str,
     others: Sequence[_CodeHolder] = (),
+    browser_token: str = "",
 ) -> bool:
     """Use up all the locked row's codes, or count a wrong guess against *counter* and return False.
 
-    *others* are locked rows for the same address, whose codes count as this row's.
+    *others* are locked rows for the same address, whose codes count as this row's. The browser with
+    *browser_token* can repeat a code that was accepted from it, which uses up nothing.
     The caller must commit in either case. Raises `RateLimitExceeded`.
     """
     limits = rate_limits.get_rate_limits("code-guess", act, request=counter)
     rate_limits.count_attempt(session, act, limits=limits)
-    holders = [row, *others]
+    holders, subject = [row, *others], f"{row.id}:{row.email}"
     if not _is_correct(act, holders, code):
+        if is_repeated_code(session, act, browser_token, subject, code):
+            rate_limits.refund_attempt(session, act, limits=limits)
+            return True
         for holder in holders:
             holder.wrong_codes += 1
         return False
     for holder in holders:
         holder.code_hash, holder.earlier_codes, holder.wrong_codes = None, None, 0
     rate_limits.refund_attempt(session, act, limits=limits)
+    record_accepted_code(session, act, browser_token, subject, code)
     join_by_code(session, act, row.email)
     return True
 
 
-def open_code_session(act: Actor, *, token: str, code: str) -> identity.SessionGrant:
+def open_code_session(act: Actor, *, token: str, code: str, browser_token: str = "") -> identity.SessionGrant:
     """Verify a code and open a session that is limited to the request. Runs its own transactions.
 
     An account without a password is created if the address has none. Raises `ValidationError` for a wrong,
-    used or expired code, and the errors of `send_code`.
+    used or expired code, and the errors of `send_code`. For *browser_token*, see `consume_code`.
     """
 
     def open_session(session: Session, act: Actor, row: SignatureRequest) -> identity.SessionGrant:
         return _open_session(session, act, row, _build_factor(act, row))
 
     request_id = db.read(links.find_unexpired_request_id, act, token)
-    return _use_code(act, request_id, code, open_session)
+    return _use_code(act, request_id, code, open_session, browser_token)
 
 
 def _open_session(
@@ -219,6 +227,7 @@ def _use_code(
     request_id: str | None,
     code: str,
     on_success: Callable[[Session, Actor, SignatureRequest], Result],
+    browser_token: str = "",
 ) -> Result:
     """Consume the code and call *on_success* in the same transaction.
 
@@ -227,9 +236,8 @@ def _use_code(
 
     def attempt(session: Session, act: Actor) -> Result | None:
         row, _stage = _lock_for_code(session, act, request_id)
-        return (
-            on_success(session, act, row) if consume_code(session, act, row, code, counter=row.id) else None
-        )
+        is_accepted = consume_code(session, act, row, code, counter=row.id, browser_token=browser_token)
+        return on_success(session, act, row) if is_accepted else None
 
     result = db.run(attempt, act)
     if result is None:

@@ -96,7 +96,9 @@ def sign_in_with_code(token: str, code: str, link: LinkView | None = None) -> No
     and `NotFound` for an invalid link.
     """
     act = current_actor()
-    grant = codes.open_code_session(act, token=token, code=code)
+    grant = codes.open_code_session(
+        act, token=token, code=code, browser_token=waiting_forms.get_browser_token()
+    )
     _start_code_session(grant, token, link or db.read(links.open_link, act, token=token))
 
 
@@ -128,11 +130,10 @@ def _start_code_session(grant: identity.SessionGrant, token: str, link: LinkView
     stored, csrf_secret = code_sessions.list_stored(), cookie.get("csrf_token")
     others = [entry for entry in stored if entry.request_id != link.id][: code_sessions.MAX_CODE_SESSIONS - 1]
     waiting_forms.discard_forms(link.id)
-    unsent = {
-        key: cookie[key] for key in (UNSENT_ANSWERS_KEY, waiting_forms.WAITING_FORMS_KEY) if cookie.get(key)
-    }
+    keys = UNSENT_ANSWERS_KEY, waiting_forms.WAITING_FORMS_KEY, waiting_forms.BROWSER_TOKEN_KEY
+    kept = {key: cookie[key] for key in keys if cookie.get(key)}
     start_browser_session(grant, keep=others)
-    cookie.update(unsent)
+    cookie.update(kept)
     current = StoredSession(grant.token, token, link.id, link.member_id, link.campaign_id, link.letter_id)
     code_sessions.store([current, *others])
     if stored and csrf_secret:  # The browser's first code replaced it, and the other tabs' forms now use it.
@@ -332,12 +333,21 @@ def enter_code(opened: LinkView, token: str, form: CodeForm) -> ResponseReturnVa
 def _render_code_page(
     link: LinkView, token: str, form: CodeForm, problems: tuple[FieldError, ...], *, resent: bool = False
 ) -> ResponseReturnValue:
+    waiting_forms.get_browser_token()  # Set it now, so that both requests of a double click use the same one.
     form.letter.data = link.letter_id
     target = form.data.get("next") or form.data.get("passage") or ""
     key = _build_form_key(link, type(form), target)
     if not problems or waiting_forms.has_form(key):  # Only a code that was sent adds a file.
         waiting_forms.save_form(key, form)
-    page = render_template(form.template, link=link, token=token, form=form, problems=problems, resent=resent)
+    page = render_template(
+        form.template,
+        link=link,
+        token=token,
+        form=form,
+        problems=problems,
+        resent=resent,
+        at=current_actor().at,
+    )
     return page, 422 if problems else 200
 
 

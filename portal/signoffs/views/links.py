@@ -119,7 +119,11 @@ def _render_waiting_form(opened: LinkView, token: str) -> ResponseReturnValue | 
             return None
         if answer and (page := _render_if_rejected(opened, token, answer)):
             return page
-    return render_template(form.template, link=opened, token=token, form=form, problems=()) if form else None
+    if form is None:
+        return None
+    return render_template(
+        form.template, link=opened, token=token, form=form, problems=(), at=current_actor().at
+    )
 
 
 @public(bp, "/sign/<token>/code", ("GET", "POST"), most_bytes=_MAX_BODY_BYTES + MAX_BYTES)

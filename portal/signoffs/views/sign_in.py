@@ -17,13 +17,13 @@ from werkzeug.exceptions import HTTPException
 from portal import db
 from portal.core.errors import PortalError, RateLimitExceeded
 from portal.identity import service as identity
-from portal.identity.login.emailed_codes import create_browser_token
 from portal.identity.views.login import render_saved_form, start_browser_session
 from portal.signoffs.forms.links import SignInCodeForm
 from portal.signoffs.requests import mailbox, scope
 from portal.signoffs.views import waiting_forms
 from portal.signoffs.views.base import bp
 from portal.signoffs.views.unsent_answers import UNSENT_ANSWERS_KEY
+from portal.signoffs.views.waiting_forms import BROWSER_TOKEN_KEY, get_browser_token
 from portal.web import code_sessions
 from portal.web.access import PUBLIC, get_endpoint_access, public
 from portal.web.context import current_actor
@@ -33,7 +33,6 @@ from portal.web.form_recovery import MAX_SAVED_FORM_BYTES
 from portal.web.parameters import validate_local_path
 from portal.web.responses import add_retry_after
 
-_BROWSER_TOKEN_KEY: Final = "sign_in_code"  # noqa: S105 - the name of a cookie entry
 _FORM_KEY: Final = "sign-in"
 
 
@@ -42,7 +41,7 @@ def _build_code_form(next_path: str | None, kept: str | None) -> SignInCodeForm 
     """Return the form with which a sign-in page offers a code, or None if the association accepts none."""
     if not db.fetch(mailbox.accepts_codes):
         return None
-    _get_browser_token()  # Set it now, so that both requests of a double tap use the same one.
+    get_browser_token()  # Set it now, so that both requests of a double tap use the same one.
     return SignInCodeForm(formdata=None, next=next_path, kept=kept)
 
 
@@ -59,10 +58,6 @@ def _needs_account(next_path: str | None) -> bool:
         return False
     takes_code = endpoint in scope.ALLOWED_ENDPOINTS or get_endpoint_access(endpoint) == PUBLIC
     return not takes_code or endpoint in {"signoffs.show", "signoffs.link"}
-
-
-def _get_browser_token() -> str:
-    return str(cookie.setdefault(_BROWSER_TOKEN_KEY, create_browser_token()))
 
 
 @bp.app_template_global("awaits_sign_in_code")
@@ -82,7 +77,7 @@ def sign_in_code() -> ResponseReturnValue:
     try:
         if form.email_code.raw_data and request.form.get("do") != "resend":
             return _enter_code(form)
-        db.run(mailbox.send_code, current_actor(), email=form.email.data, browser_token=_get_browser_token())
+        db.run(mailbox.send_code, current_actor(), email=form.email.data, browser_token=get_browser_token())
     except PortalError as error:
         status = error.status if isinstance(error, RateLimitExceeded) else 422
         return add_retry_after((_render_page(form, error), status), error)
@@ -94,7 +89,7 @@ def _enter_code(form: SignInCodeForm) -> ResponseReturnValue:
     grant = mailbox.sign_in(
         current_actor(),
         email=form.email.data,
-        browser_token=cookie.get(_BROWSER_TOKEN_KEY, ""),
+        browser_token=get_browser_token(),
         code=form.email_code.data or "",
     )
     waiting_forms.discard_forms(_FORM_KEY)
@@ -106,9 +101,9 @@ def _enter_code(form: SignInCodeForm) -> ResponseReturnValue:
 
 def _start_mailbox_session(grant: identity.SessionGrant) -> None:
     """Sign this browser in to a session from `mailbox.open_session`, keeping any unsent answers."""
-    unsent = cookie.get(UNSENT_ANSWERS_KEY, {})
+    kept = {UNSENT_ANSWERS_KEY: cookie.get(UNSENT_ANSWERS_KEY, {}), BROWSER_TOKEN_KEY: get_browser_token()}
     start_browser_session(grant)
-    cookie[UNSENT_ANSWERS_KEY] = unsent
+    cookie.update(kept)
     code_sessions.store([])  # Marks the browser as one that uses codes.
     g.pop("_login_user", None)  # Reload the user from the new session.
 

@@ -11,11 +11,13 @@ from typing import Any, Final, TypeVar
 from flask import session as cookie
 from werkzeug.datastructures import MultiDict
 
+from portal.identity.login.emailed_codes import create_browser_token
 from portal.signoffs.forms.links import CodeForm
 from portal.web.context import current_actor
 from portal.web.unsent_forms import delete_entries, read_entries, write_entries
 
 WAITING_FORMS_KEY: Final = "waiting_forms"
+BROWSER_TOKEN_KEY: Final = "sign_in_code"  # noqa: S105 - the name of a cookie entry
 _LIFETIME: Final = timedelta(minutes=30)
 """Longer than a code's, so that an expired code can be replaced without retyping."""
 _MAX_FORMS: Final = 3
@@ -23,6 +25,11 @@ _MAX_BYTES: Final = 512 * 1024
 """Limits what is stored before a code is entered. The longest list that can be pasted fits."""
 
 _Form = TypeVar("_Form", bound=CodeForm)
+
+
+def get_browser_token() -> str:
+    """Return the secret that binds codes to this browser. It outlasts a sign-in by code, for a repeat."""
+    return str(cookie.setdefault(BROWSER_TOKEN_KEY, create_browser_token()))
 
 
 def save_form(key: str, form: CodeForm) -> None:

@@ -55,7 +55,7 @@ def update(model, *where, **values):
     db.run(lambda session, _act: session.execute(statement).close(), visitor())
 
 
-def test_code_has_ten_digits_and_works_once_for_ten_minutes_for_its_browser_and_address(vote):
+def test_code_has_ten_digits_and_works_for_ten_minutes_for_its_browser_and_address(vote):
     send_request(vote)
     send_request(vote, "other@company.example", member=1)
     own, other = ask(EMAIL.upper()), ask()
@@ -68,8 +68,10 @@ def test_code_has_ten_digits_and_works_once_for_ten_minutes_for_its_browser_and_
         with pytest.raises(ValidationError):
             mailbox.sign_in(act, **own | change)
     assert list_companies(mailbox.sign_in(visitor(), **own)) == [vote.member_ids[0]]
-    with pytest.raises(ValidationError):
-        mailbox.sign_in(visitor(), **own)
+    assert mailbox.sign_in(visitor(minutes=9), **own)  # A repeat, which extends nothing.
+    for act, change in ((visitor(), {"browser_token": other["browser_token"]}), (visitor(minutes=10), {})):
+        with pytest.raises(ValidationError):
+            mailbox.sign_in(act, **own | change)
 
 
 @pytest.mark.both_databases
@@ -80,7 +82,7 @@ def test_browser_has_three_live_codes_and_using_one_ends_all(vote):
     with pytest.raises(ValidationError):
         mailbox.sign_in(visitor(), **sent[0])
     assert mailbox.sign_in(visitor(), **sent[1])
-    for code in sent[1:]:
+    for code in sent[2:]:
         with pytest.raises(ValidationError):
             mailbox.sign_in(visitor(), **code)
     assert mailbox.sign_in(visitor(), **elsewhere)

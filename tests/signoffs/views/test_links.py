@@ -69,9 +69,7 @@ def test_resubmitting_final_answer_after_lost_response_returns_receipt(site, rou
     close_due_rounds(system_actor(site.scenario.staff.at))
     assert "answers are no longer accepted" in signer.client.get(signer.path).text
 
-    retry = signer.confirm(page)
-    assert "Your answer was not sent" not in retry.text
-    assert signer.confirm(signer.confirm(retry.text, do="resend").text).request.path == receipt.request.path
+    assert signer.confirm(page).request.path == receipt.request.path
 
 
 @pytest.mark.variation
