@@ -16,11 +16,11 @@ from portal.config.mail import split_imap_server
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.http_client import AddressNotAllowedError, EgressPolicy, open_socket
 from portal.notifications.dsn import MAX_MESSAGE_BYTES, redact_server_text
-from portal.notifications.mailer import MailFailure, MailServerError
+from portal.notifications.mailer import CONNECT_SECONDS, REPLY_SECONDS, MailFailure, MailServerError
 from portal.notifications.smtp import SmtpMailer, create_smtp_mailer
 
-_TIMEOUT: Final = 15.0
-"""Seconds to wait for the connection and for each reply."""
+_SEARCH_SIZE: Final = 50_000
+"""The number of messages that one search covers. `imaplib` rejects a reply of over a million bytes."""
 
 
 class _Connection(imaplib.IMAP4):
@@ -28,14 +28,15 @@ class _Connection(imaplib.IMAP4):
 
     def __init__(self, host: str, port: int, policy: EgressPolicy | None) -> None:
         self._policy = policy
-        super().__init__(host, port, _TIMEOUT)
+        super().__init__(host, port, REPLY_SECONDS)
 
     def _create_socket(self, timeout: float) -> socket.socket:
         """Open the socket. `imaplib.IMAP4_SSL` overrides the same method."""
         if self._policy is None:
-            raw_socket = socket.create_connection((self.host, self.port), timeout)
+            raw_socket = socket.create_connection((self.host, self.port), CONNECT_SECONDS)
         else:
-            raw_socket = open_socket(self.host, self.port, reach=self._policy, seconds=timeout)
+            raw_socket = open_socket(self.host, self.port, reach=self._policy, seconds=CONNECT_SECONDS)
+        raw_socket.settimeout(timeout)
         return ssl.create_default_context().wrap_socket(raw_socket, server_hostname=self.host)
 
     def read(self, size: int) -> bytes:
@@ -49,24 +50,31 @@ class Mailbox:
     """An open inbox. Its methods raise `MailServerError`."""
 
     _connection: imaplib.IMAP4
+    _message_count: int
     uid_validity: int
     """Changes when the server renumbers the messages (RFC 9051 §2.3.1.1)."""
 
     def list_uids(self, *, after: int, since: datetime) -> list[int]:
         """Return, in order, the UIDs above *after* of the messages that arrived from the day of *since*."""
         day = imaplib.Time2Internaldate(since).strip('" ').split()[0]
-        with _server_errors(MailFailure.message):
-            status, lines = self._connection.uid("SEARCH", f"UID {after + 1}:* SINCE {day}")
-            if status != "OK":
-                raise imaplib.IMAP4.error(lines[-1])
-            uids = [int(uid) for line in lines if line for uid in line.split()]
+        uids: set[int] = set()
+        # Go backwards, because deleting a message lowers the later ones' numbers. An empty inbox is not
+        # searched, which some servers would reject.
+        for last in range(self._message_count, 0, -_SEARCH_SIZE):
+            criteria = f"{max(last - _SEARCH_SIZE + 1, 1)}:{last} UID {after + 1}:* SINCE {day}"
+            with _server_errors(MailFailure.message):
+                status, lines = self._connection.uid("SEARCH", criteria)
+                if status != "OK":
+                    raise imaplib.IMAP4.error(lines[-1])
+                uids.update(int(uid) for line in lines if line for uid in line.split())
         return sorted(uid for uid in uids if uid > after)  # "n:*" always includes the last message.
 
     def fetch(self, uid: int) -> bytes | None:
-        """Return the start of a message: empty if it was deleted, None if the server cannot read it now."""
+        """Return the start of a message, or None if the server does not return it, even with status OK."""
         with _server_errors(MailFailure.connection):
             status, parts = self._connection.uid("FETCH", str(uid), f"(BODY.PEEK[]<0.{MAX_MESSAGE_BYTES}>)")
-        return b"".join(part[1] for part in parts if isinstance(part, tuple)) if status == "OK" else None
+        bodies = [part[1] for part in parts if isinstance(part, tuple)]
+        return b"".join(bodies) if status == "OK" and bodies else None
 
 
 @contextmanager
@@ -77,12 +85,13 @@ def open_mailbox(settings: Settings) -> Iterator[Mailbox]:
         connection = _Connection(*split_imap_server(settings.mail_imap), account.policy)
     try:
         _sign_in(connection, account)
-        with _server_errors(MailFailure.message):
+        with _server_errors(MailFailure.sign_in):
             status, lines = connection.select("INBOX", readonly=True)
             if status != "OK":
                 raise imaplib.IMAP4.error(lines[-1])
             uid_validity = int(connection.response("UIDVALIDITY")[1][-1] or 0)
-        yield Mailbox(connection, uid_validity)
+            message_count = int(lines[-1] or 0)
+        yield Mailbox(connection, message_count, uid_validity)
         with suppress(OSError, imaplib.IMAP4.error):
             connection.logout()
     except MailServerError:
@@ -151,6 +160,8 @@ def describe_failure(failure: MailFailure, reason: str) -> LazyMessage:
                 "and its TLS port, usually 993.",
                 reason=reason,
             )
+        case MailFailure.message:
+            return msg("The IMAP server could not list the messages (%(reason)s).", reason=reason)
         case _:
             return msg(
                 "The IMAP server refused access to the mailbox (%(reason)s). Check the password or OAuth "

@@ -37,7 +37,7 @@ class _Progress:
     uid_validity: int = 0
     last_uid: int = 0
     retry_uids: list[int] = field(default_factory=list)
-    """Messages that the server failed to return. They must not hold up later ones."""
+    """Messages that the server failed to return, least recently tried first. They hold up no others."""
     not_understood: int = 0
     failing_since: str = ""
     failure: str = ""
@@ -83,21 +83,22 @@ def _read_messages(mailbox: imap.Mailbox, progress: _Progress, act: Actor) -> bo
         progress.last_uid = progress.not_understood = 0
     since = db.read(bounces.get_oldest_message_time, act) - timedelta(days=1)  # IMAP ignores time zones.
     uids = mailbox.list_uids(after=min(progress.retry_uids, default=progress.last_uid + 1) - 1, since=since)
+    listed = set(uids)
     new_uids = [uid for uid in uids if uid > progress.last_uid]
-    progress.retry_uids = sorted(set(progress.retry_uids) & set(uids))
+    progress.retry_uids = [uid for uid in progress.retry_uids if uid in listed]
     deadline = time.monotonic() + _TIME_LIMIT
     for uid in new_uids + progress.retry_uids:
-        message = mailbox.fetch(uid)
-        progress.retry_uids = [other for other in progress.retry_uids if other != uid]
-        if message is None:
-            progress.retry_uids.append(uid)
-        else:
-            progress.not_understood += bounces.process_messages(act, [message], strict=True).not_understood
+        progress.retry_uids = [*(other for other in progress.retry_uids if other != uid), uid]
         progress.last_uid = max(progress.last_uid, uid)
+        try:
+            message = mailbox.fetch(uid)
+        except MailServerError:
+            break  # Dovecot hangs up on an unreadable message. The next check reports a real outage.
+        if message is not None:
+            progress.not_understood += bounces.process_messages(act, [message], strict=True).not_understood
+            progress.retry_uids.pop()
         if time.monotonic() >= deadline:
             break
-    if progress.retry_uids:
-        raise MailServerError(f"cannot fetch message {progress.retry_uids[0]}", MailFailure.message)
     return progress.last_uid < max(new_uids, default=0)
 
 

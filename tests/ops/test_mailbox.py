@@ -1,5 +1,6 @@
 """The worker reads bounces from a real IMAP server."""
 
+import imaplib
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -111,18 +112,45 @@ def test_bounce_reaches_status_once_despite_outage_reset_and_unrelated_mail(
     assert list_bounced(office) == [JANE, YAMADA]
 
 
-@pytest.mark.integration
-def test_message_that_cannot_be_fetched_is_retried_and_holds_up_no_other(
-    office, dovecot, installation, monkeypatch
-):
-    dovecot.deliver(make_bounce(office, JANE), make_bounce(office, YAMADA))
-    act, fetch = system_actor(datetime.now(UTC)), imap.Mailbox.fetch
-    with monkeypatch.context() as patch:
-        patch.setattr(imap.Mailbox, "fetch", lambda self, uid: None if uid == 1 else fetch(self, uid))
-        mailbox.check_mailbox(installation, act)
-    assert list_bounced(office) == [YAMADA]
+def check(installation):
+    """Check the mailbox, and return the problem that staff would see."""
+    act = system_actor(datetime.now(UTC))
     mailbox.check_mailbox(installation, act)
-    assert list_bounced(office) == [JANE, YAMADA]
+    return mailbox.get_status(installation.current().settings, db.read(get_records, act)).problem
+
+
+@pytest.mark.integration
+def test_unreadable_message_is_retried_quietly_and_holds_up_no_other(office, dovecot, installation):
+    dovecot.deliver(make_bounce(office, JANE))
+    (unreadable,) = dovecot.list_files()
+    dovecot.deliver(make_bounce(office, YAMADA))
+    unreadable.chmod(0)
+    assert [check(installation) for _ in range(2)] == [None, None]
+    assert list_bounced(office) == [YAMADA]
+    unreadable.chmod(0o600)
+    assert (check(installation), list_bounced(office)) == (None, [JANE, YAMADA])
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("reply", [("NO", [b"Try later."]), ("OK", [None])])
+def test_message_that_the_server_withholds_is_retried(office, dovecot, installation, monkeypatch, reply):
+    def withhold_first(self, *args):
+        return reply if args[:2] == ("FETCH", "1") else imaplib.IMAP4.uid(self, *args)
+
+    dovecot.deliver(make_bounce(office, JANE), make_bounce(office, YAMADA))
+    monkeypatch.setattr(imap, "_SEARCH_SIZE", 1)
+    with monkeypatch.context() as patch:
+        patch.setattr(imap._Connection, "uid", withhold_first)
+        assert (check(installation), list_bounced(office)) == (None, [YAMADA])
+    assert (check(installation), list_bounced(office)) == (None, [JANE, YAMADA])
+
+
+@pytest.mark.integration
+def test_rejected_search_is_not_blamed_on_the_password(office, dovecot, installation, monkeypatch):
+    monkeypatch.setattr(imap._Connection, "uid", lambda *_args: ("NO", [b"Not found"]))
+    assert check(installation) is None  # The inbox is empty.
+    dovecot.deliver(make_bounce(office, JANE))
+    assert str(check(installation)) == "The IMAP server could not list the messages (Not found)."
 
 
 @pytest.mark.integration
