@@ -46,6 +46,7 @@ from portal.drafting.text.inline import (
     normalize_runs,
     write_inline,
 )
+from portal.lib.pdf.image_resize import shrink_image
 from portal.lib.pdf.images import describe_image
 
 _MAX_SIZE: Final = (1_800, 1_800)
@@ -239,12 +240,11 @@ def _is_prepared_jpeg(data: bytes, prepared: bytes) -> bool:
 
 
 def _transform(image: DocxImage) -> bytes:
-    left, top, right, bottom = image.crop
     with Image.open(io.BytesIO(image.data)) as source:
-        width, height = source.size
-        box = (left * width, top * height, (1 - right) * width, (1 - bottom) * height)
-        cropped = source.convert("RGBA").crop(box)
+        cropped = shrink_image(source, max(_MAX_SIZE), image.crop)
     cropped.thumbnail(_MAX_SIZE)
     file = io.BytesIO()
-    cropped.rotate(-image.angle, Image.Resampling.BICUBIC, expand=True).save(file, "PNG", compress_level=1)
+    cropped.rotate(-image.angle, Image.Resampling.BICUBIC, expand=True, fillcolor="white").save(
+        file, "PNG", compress_level=1
+    )
     return file.getvalue()

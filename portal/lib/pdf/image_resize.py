@@ -4,16 +4,22 @@ from __future__ import annotations
 
 import io
 from collections.abc import Sequence
+from itertools import product
+from math import ceil
 from typing import Final
 
-from PIL import Image, ImageOps, ImageStat, UnidentifiedImageError
+from PIL import ExifTags, Image, ImageOps, ImageStat, UnidentifiedImageError
 
 from portal.lib.pdf.images import UnusableImageError
 
 ACCEPTED_IMAGE_FORMATS: Final = ("PNG", "JPEG", "WEBP", "GIF")
 """The formats that are decoded. Other decoders are not needed and would only add attack surface."""
 MAX_IMAGE_PIXELS: Final = 50_000_000
-"""The largest image that is decoded. 50 megapixels temporarily take 200 MB."""
+"""The largest image that is decoded. As a PNG, it temporarily takes 200 MB, and as a WebP 800 MB."""
+_TILE: Final = 1_024
+"""The side of the squares that are converted at a time, in pixels."""
+_REDUCING_GAP: Final = 1.5
+"""Averaging leaves an image at least this many times its final size, and a better filter does the rest."""
 _JPEG_QUALITY: Final = 82
 _PREVIEW_COLOURS: Final = 32
 _PAPER_TOLERANCE: Final = 0.85
@@ -81,6 +87,29 @@ def get_image_row_width(sizes: Sequence[tuple[int, int]], height: int, apart: in
     return sum(max(1, round(src_w * height / src_h)) for src_w, src_h in sizes) + apart * (len(sizes) - 1)
 
 
+def shrink_image(source: Image.Image, side: int, crop: Sequence[float] = (0, 0, 0, 0)) -> Image.Image:
+    """Decode *source* to RGB on white, without metadata. A large one shrinks to a few times *side* pixels.
+
+    *crop* is the share to cut off at the left, top, right and bottom. Raises `ValueError` if nothing is left.
+    A JPEG is decoded at reduced size. Other formats are decoded whole, but never copied whole.
+    """
+    scale = side / max(source.width * (1 - crop[0] - crop[2]), source.height * (1 - crop[1] - crop[3]), 1)
+    source.draft(None, (ceil(source.width * scale), ceil(source.height * scale)))
+    shares = (crop[0], crop[1], 1 - crop[2], 1 - crop[3])
+    left, top, right, bottom = (round(share * n) for share, n in zip(shares, source.size * 2, strict=True))
+    if right <= left or bottom <= top:
+        raise ValueError("nothing is left of the image")
+    factor = int(max(right - left, bottom - top) / side / _REDUCING_GAP) or 1
+    image = Image.new("RGB", (ceil((right - left) / factor), ceil((bottom - top) / factor)), "white")
+    step = factor * ceil(_TILE / factor)
+    for x, y in product(range(left, right, step), range(top, bottom, step)):
+        tile = _convert_to_rgba(source.crop((x, y, min(x + step, right), min(y + step, bottom)))).reduce(
+            factor
+        )
+        image.paste(tile, ((x - left) // factor, (y - top) // factor), tile)
+    return image
+
+
 def _encode(image: Image.Image, file_format: str, **options: int) -> bytes:
     out = io.BytesIO()
     image.save(out, file_format, optimize=True, **options)
@@ -93,15 +122,16 @@ def _load_flattened(data: bytes, max_size: tuple[int, int]) -> Image.Image:
         with Image.open(io.BytesIO(data), formats=ACCEPTED_IMAGE_FORMATS) as source:
             if source.width * source.height > MAX_IMAGE_PIXELS:
                 raise UnusableImageError("it has too many pixels")
-            upright = _convert_to_rgba(ImageOps.exif_transpose(source))
+            image = shrink_image(source, max(max_size))
+            image.getexif()[ExifTags.Base.Orientation] = source.getexif().get(ExifTags.Base.Orientation, 1)
     except (UnidentifiedImageError, OSError, SyntaxError, ValueError, Image.DecompressionBombError) as error:
         if isinstance(error, UnusableImageError):
             raise
         raise UnusableImageError("it is no picture, or a broken one") from error
-    upright.thumbnail(max_size, Image.Resampling.LANCZOS)
-    background = Image.new("RGB", upright.size, "white")
-    background.paste(upright, mask=upright.getchannel("A"))
-    return background
+    del source  # Frees its pixels before the next copy is made.
+    ImageOps.exif_transpose(image, in_place=True)
+    image.thumbnail(max_size, Image.Resampling.LANCZOS)
+    return image
 
 
 def _convert_to_rgba(image: Image.Image) -> Image.Image:

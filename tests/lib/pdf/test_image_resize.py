@@ -3,10 +3,11 @@
 import io
 
 import pytest
-from PIL import Image
+from PIL import Image, ImageChops
 
 from portal.lib.pdf import image_resize
 from portal.lib.pdf.images import UnusableImageError, describe_image, read_image
+from tests.support.memory import measure_peak
 from tests.support.scenarios.images import make_image
 
 
@@ -62,3 +63,19 @@ def test_image_over_pixel_limit_is_rejected(monkeypatch):
     monkeypatch.setattr(image_resize, "MAX_IMAGE_PIXELS", 300 * 200 - 1)
     with pytest.raises(UnusableImageError, match="too many pixels"):
         image_resize.resize_to_jpeg(make_image(), (100, 100))
+
+
+@pytest.mark.parametrize(
+    ("kind", "copies"), [("JPEG", 0.5), pytest.param("PNG", 1.5, marks=pytest.mark.variation)]
+)
+def test_large_photograph_is_not_copied_at_full_size(kind, copies):
+    data = make_image(size=(5_000, 4_000), kind=kind)
+    assert measure_peak(lambda: image_resize.resize_to_jpeg(data, (600, 600))) < copies * 4 * 5_000 * 4_000
+
+
+def test_tiles_join_without_seams(monkeypatch):
+    monkeypatch.setattr(image_resize, "_TILE", 50)
+    source = Image.effect_noise((400, 301), 60).convert("RGB")
+    image = image_resize.shrink_image(source, 60, (0.25, 0, 0, 0))
+    expected = source.crop((100, 0, 400, 301)).reduce(3)
+    assert (image.size, ImageChops.difference(image, expected).getbbox()) == (expected.size, None)
