@@ -166,6 +166,19 @@ def claim_job(
     return None
 
 
+def claim_waiting_job(session: Session, act: Actor, *, key: str, owner: str) -> LeasedJob | None:
+    """Lease the job with this *key* to *owner*, even if it is not due. Return None unless it is waiting."""
+    job = session.execute(
+        sa.update(Job)
+        .where(Job.key == key, Job.state == JobState.ready)
+        .values(
+            state=JobState.running, attempts=Job.attempts + 1, lease_owner=owner, lease_until=act.at + LEASE
+        )
+        .returning(Job.id, Job.kind, Job.key, Job.payload, Job.attempts)
+    ).first()
+    return None if job is None else LeasedJob(**job._asdict(), request_id=act.request_id)
+
+
 def _release_crashed_job(job: Job, act: Actor, *, endless: bool) -> None:
     job.state = transition(
         JOB_TRANSITIONS, job.state, JobState.ready if endless else JobState.dead, msg("The background task")

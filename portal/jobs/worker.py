@@ -103,6 +103,12 @@ class Worker:
         self._run_job(job, clock())
         return True
 
+    def run_now(self, act: Actor, key: str) -> bool:
+        """Run the job with this *key* in this thread. Return False if another worker has taken it."""
+        if job := db.run(queue.claim_waiting_job, act, key=key, owner=self.owner):
+            self._run_job(job, act.at)
+        return job is not None
+
     def _should_check(self, periodic: PeriodicJob) -> bool:
         now, last = datetime.now(UTC), self._checked_at.get(periodic.kind)
         # abs(), as the clock may be set back

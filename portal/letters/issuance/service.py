@@ -8,6 +8,7 @@ idempotent: any number of workers may repeat it, and only the first result is re
 from __future__ import annotations
 
 import logging
+import time
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -34,6 +35,7 @@ from portal.drafting import service as drafting
 from portal.drafting.composition.brief import Publication
 from portal.evidence.service import hide_omitted_exhibits
 from portal.jobs import queue
+from portal.jobs.worker import Worker
 from portal.letters import supplements
 from portal.letters.dto import EditionView, IssueView
 from portal.letters.installation import Installation
@@ -83,6 +85,8 @@ TIMESTAMP_GRACE: Final = timedelta(minutes=30)
 TIMESTAMP_RETRY_DELAY: Final = timedelta(minutes=2)
 TIMESTAMP_WAIT_PREFIX: Final = "No time stamp: "
 """The start of the job's last error while it waits for an authority."""
+_WORKER_WAIT: Final = 10
+"""How long a request waits for a worker that is already sealing its short letter, in seconds."""
 _SIGNING: Final = TaskStep(msg("Apply seal and time stamp"), 2)
 SEALING_STEPS: Final = (
     TaskStep(msg("Generate recipient edition"), 3),
@@ -405,16 +409,24 @@ def check_issue_record(session: Session, issue_id: str) -> LazyMessage | None:
 def seal_if_quick(act: Actor, *, issue_id: str, house: Installation) -> None:
     """Seal a short letter within the request that reserved it, so that it can be downloaded at once.
 
-    A long letter, one that needs a timestamp or certificate authority, and any failure are left to the job.
+    The request leases the job like a worker, so the letter is sealed once, and by a worker if the request
+    dies. Workers get a long letter, one that needs a timestamp or certificate authority, and any retry.
     """
-    system = system_actor(act.at, act.language)
+    system, key = system_actor(act.at, act.language), get_seal_job_key(issue_id)
     try:
         house = house.current()
         is_online = house.settings.tsa_urls or has_revocation_source(house.sealer.certificate_der)
         if is_online or db.fetch(_count_works, issue_id) > MAX_INLINE_WORKS:
             return
-        seal_issue(system, issue_id=issue_id, house=house)
-        if task := db.fetch(tasks.find_task_by_key, get_seal_job_key(issue_id)):
+        worker = Worker(
+            {SEAL_JOB: lambda *_: seal_issue(system, issue_id=issue_id, house=house)}, endless=[SEAL_JOB]
+        )
+        until = 0 if worker.run_now(system, key) else time.monotonic() + _WORKER_WAIT
+        while (
+            (task := db.fetch(tasks.find_task_by_key, key)) and not task.ended_at and time.monotonic() < until
+        ):
+            time.sleep(0.05)
+        if task:
             db.run(tasks.mark_task_seen, act, errand_id=task.id)  # The next page shows the letter itself.
     except Exception:  # The letter is issued already, so the request must not report a failure.
         logger.exception("Sealing issue %s within the request failed; the worker will retry.", issue_id)
