@@ -6,6 +6,7 @@ import errno
 import os
 import signal
 import socket
+import subprocess
 import sys
 import threading
 import time
@@ -46,6 +47,8 @@ if TYPE_CHECKING:
 
 _Work = Callable[[], None]
 _LISTENERS_VARIABLE: Final = "_RENSHO_LISTENERS"
+_WATCHDOG: Final = (sys.executable, "-IS", "-c", "import os; os.read(0, 1); os.killpg(0, 15)")
+"""A command that sends SIGTERM to its own process group when its standard input closes."""
 
 
 @group.command("worker")
@@ -375,9 +378,14 @@ def _run_gunicorn(settings: Settings, args: list[str]) -> None:
     Exec a new interpreter instead if something is open that is not fork-safe: a PKCS#11 token, a connection
     to an object store, or macOS system libraries.
     """
+    from multiprocessing import parent_process
+
     from gunicorn.app.wsgiapp import run
 
     os.setsid()  # Detach from the terminal: on Ctrl-C, the parent process controls the shutdown.
+    # The parent's pipe closes even if it is killed. A watching thread would not survive the exec.
+    if parent := parent_process():
+        subprocess.Popen(_WATCHDOG, stdin=parent.sentinel)  # noqa: S603 - fixed command
     os.environ["RENSHO_DATA"] = str(settings.data_dir)
     if sys.platform != "linux" or settings.seal_module or settings.files_at:
         os.execv(sys.executable, [sys.executable, "-m", "gunicorn", *args])  # noqa: S606 - fixed command

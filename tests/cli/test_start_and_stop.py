@@ -8,7 +8,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from contextlib import closing
+from contextlib import closing, suppress
 from pathlib import Path
 from urllib.error import URLError
 from urllib.request import urlopen
@@ -22,7 +22,8 @@ from portal.audit.signed_note import sign_checkpoint
 from portal.config import from_environment
 from tests.cli.runner import build_environment, run_command
 from tests.deploy.test_files import read_instructions
-from tests.support.servers import free_port, running_portal
+from tests.support.servers import free_port, running_portal, running_server
+from tests.support.tiers import PATIENCE
 
 NEXT_REVISION = f"{int(db.migrations._get_head_revision()) + 1:04d}"
 
@@ -160,6 +161,44 @@ def test_server_stops_responding_after_a_termination_signal(tmp_path: Path, sign
         while is_responding(running.url) and time.monotonic() < deadline:
             time.sleep(0.1)
         assert not is_responding(running.url)
+
+
+UP_WITH_EXEC = """
+import dataclasses, sys
+from portal.__main__ import main
+from portal.cli import server
+run = server._run_gunicorn
+server._run_gunicorn = lambda settings, args: run(dataclasses.replace(settings, files_at="unused"), args)
+main(sys.argv[1:])
+"""
+"""Starts gunicorn in a new interpreter, as on macOS or with an object store."""
+
+
+def list_live_processes(group: int) -> list[Path]:
+    found = []
+    for path in Path("/proc").glob("[0-9]*/stat"):
+        with suppress(OSError):
+            state, _parent, its_group = path.read_text().rpartition(")")[2].split()[:3]
+            found += [path.parent] if int(its_group) == group and state != "Z" else []
+    return found
+
+
+@pytest.mark.integration
+@pytest.mark.skipif(sys.platform != "linux", reason="Reads /proc.")
+@pytest.mark.parametrize("start", [("-m", "portal"), ("-c", UP_WITH_EXEC)], ids=["fork", "exec"])
+def test_no_server_process_outlives_a_killed_first_process(tmp_path: Path, start: tuple[str, str]):
+    env = build_environment(RENSHO_DATA=str(tmp_path / "var"), PORT=str(free_port()))
+    with running_server([sys.executable, *start, "up", "--workers", "1"], tmp_path / "log", env) as first:
+        (web,) = map(int, Path(f"/proc/{first.pid}/task/{first.pid}/children").read_text().split())
+        assert len(list_live_processes(web)) > 1
+        first.kill()
+        first.wait()
+    deadline = time.monotonic() + PATIENCE
+    while (left := list_live_processes(web)) and time.monotonic() < deadline:
+        time.sleep(0.1)
+    if left:
+        os.killpg(web, signal.SIGKILL)
+    assert not left
 
 
 @pytest.mark.variation
