@@ -146,7 +146,8 @@ def test_overlong_identifiers_with_valid_check_digits_are_rejected():
 
 
 @pytest.mark.parametrize(
-    ("text", "weight"), [("", 1), ("3", 3), ("１２", 12), ("2口", 2), ("4.0", 4), ('"1,200"', 1200)]
+    ("text", "weight"),
+    [("", 1), ("3", 3), ("１２", 12), ("2口", 2), ("4.0", 4), ("2E+00", 2), ('"1,200"', 1200)],
 )
 def test_member_weight_is_parsed_from_common_number_formats(text, weight):
     assert read_members_csv(f"name_en,category,weight\nA,x,{text}\n".encode()).rows[0].weight == weight

@@ -78,6 +78,7 @@ TEXTS = {
     ).encode(),
     "rows that end early": TABLE.replace("初公表", "初公表,備考,係").encode(),
     "header in two languages": TABLE.replace("題名,種別,初公表", "題名 / Title,種別 (Kind),初公表／First published").encode(),
+    "header of a library's export": TABLE.replace("初公表", "Published At").encode(),
     "header with a line break": TABLE.replace("種別", '"種別\n(選択)"').encode(),
     "header in full-width letters": TABLE.replace("題名,種別,初公表", "Ｔｉｔｌｅ,ＫＩＮＤ,Ｙｅａｒ").encode(),
 }  # fmt: skip

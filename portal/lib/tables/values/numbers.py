@@ -16,7 +16,7 @@ _DECIMAL: Final = re.compile(
 )
 _THOUSANDS: Final = re.compile(r"[1-9][0-9]{0,2},[0-9]{3}")
 _SCIENTIFIC_NOTATION: Final = re.compile(r"[0-9](?:[.,][0-9]+)?E\+?[0-9]{1,2}", re.IGNORECASE)
-_SMALL_EXPONENT: Final = re.compile(r"[0-9]\.[0-9]{2,15}E(?:-0?[0-9]|\+?0?[0-2])", re.IGNORECASE)
+_SMALL_EXPONENT: Final = re.compile(r"[0-9]\.[0-9]{2,15}E(?:-0?[0-9]|\+?0?[0-2])|[0-9]E\+00", re.IGNORECASE)
 _KANJI_NUMBER: Final = re.compile(r"[〇一二三四五六七八九十百千]{1,8}")
 _KANJI_DIGITS: Final = "〇一二三四五六七八九"
 _KANJI_UNITS: Final = {"十": 10, "百": 100, "千": 1000}
