@@ -251,7 +251,14 @@ def verify_id_token(
 ) -> dict[str, Any]:
     """Validate an ID token for this sign-in and return its claims (Core §3.1.3.7). Raises `OidcError`."""
     header = _read_header(id_token, metadata.algorithms)
-    claims = _verify_signature(id_token, header, _find_signing_key(header, keys))
+    key = _find_signing_key(header, keys)
+    try:
+        claims = _verify_signature(id_token, header, key)
+    except OidcError:
+        if "kid" in header:
+            raise
+        # Without a key ID, only a failed signature shows that the provider has replaced its key.
+        claims = _verify_signature(id_token, header, _find_signing_key(header, lambda _refresh: keys(True)))
     _check_claim_types(claims)
     is_google = metadata.preset is presets.GOOGLE
     if is_google and claims.get("iss") == client.issuer.partition("://")[2]:

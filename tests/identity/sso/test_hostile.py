@@ -471,6 +471,18 @@ def test_unknown_key_id_triggers_rate_limited_jwks_refetch(world: SsoWorld, monk
     assert world.server.requested_paths.count(JWKS) == 0
 
 
+@pytest.mark.variation
+def test_replaced_key_without_an_id_is_refetched(world: SsoWorld, monkeypatch) -> None:
+    monkeypatch.setattr(discovery, "MIN_REFETCH_SECONDS", 0.0)
+    assert world.sign_in().entered is not None
+    world.server.faults = ProviderFaults(
+        header=lambda _default: {"alg": "RS256"},
+        by=get_test_key("two"),
+        jwks=lambda _default: {"keys": [to_public_jwk(get_test_key("two"))]},
+    )
+    assert world.sign_in().entered is not None
+
+
 # --- codes and states -----------------------------------------------------------------------------
 
 
