@@ -56,7 +56,9 @@ class S3Backend:
         with _translate_errors():
             try:
                 return bytes(obstore.get(self.store, self.prefix + name).bytes())
-            except FileNotFoundError:
+            except FileNotFoundError as error:
+                if "<Code>NoSuchBucket</Code>" in str(error):
+                    raise
                 return None
 
     def remove(self, name: str) -> None:

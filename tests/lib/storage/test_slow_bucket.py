@@ -90,3 +90,15 @@ def test_silent_bucket_fails_while_its_connection_is_open(bucket, server, action
     with pytest.raises(StorageUnavailableError):
         bucket.read("exhibit") if action == "read" else bucket.write("exhibit", PIECE * PIECES)
     assert not server.gave_up
+
+
+def test_missing_bucket_is_not_reported_as_a_missing_file(bucket, monkeypatch):
+    def reply_with_error(handler):
+        body = f"<?xml version='1.0'?>\n<Error><Code>{handler.path.rpartition('/')[2]}</Code></Error>"
+        handler.reply(404, len(body))
+        handler.wfile.write(body.encode())
+
+    monkeypatch.setattr(Handler, "do_GET", reply_with_error)
+    assert bucket.read("NoSuchKey") is None
+    with pytest.raises(StorageUnavailableError):
+        bucket.read("NoSuchBucket")
