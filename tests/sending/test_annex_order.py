@@ -95,6 +95,7 @@ def test_review_offers_to_collect_the_works_that_the_text_cites(app, site, offic
         add_exhibit(app, office)
     page = press(site, open_review(site), 422, send="1", message="Thank you.")
     assert all(part in page for part in (CHECKBOX, "works lists are not collected", 'name="collect_works"'))
+    assert page.count("works lists are not collected") == 1
     page = press(site, page, 200, collect_works="1", message="Thank you.")
     assert CHECKBOX not in page
     assert "Thank you." in page

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from datetime import date
 from functools import lru_cache
 from itertools import pairwise
-from typing import Final
+from typing import Any, Final
 
 import holidays
 from holidays.registry import COUNTRIES
@@ -225,10 +225,17 @@ def is_working_day(day: date, country: str) -> bool:
     """Return True if *day* is a working day in *country* (ISO 3166-1), or Monday to Friday if unknown."""
     if country not in _list_holiday_countries():
         return day.weekday() < SATURDAY
-    return bool(holidays.country_holidays(country, years=day.year).is_working_day(day))
+    calendar = holidays.country_holidays(country, years=day.year, **_OFFICE_HOLIDAYS.get(country, {}))
+    return bool(calendar.is_working_day(day))
 
 
 SATURDAY: Final = 5
+# These countries' national calendars omit days on which most offices close.
+_OFFICE_HOLIDAYS: Final[Mapping[str, Mapping[str, Any]]] = {
+    "CA": {"categories": ("public", "government")},
+    "GB": {"subdiv": "ENG"},
+    "JP": {"categories": ("public", "bank")},
+}
 
 
 @lru_cache(maxsize=1)
@@ -346,7 +353,9 @@ _ANNEX_REFERENCE: Final = re.compile(
     r"(?:\b(?i:annex)\s|別紙\s?)(?P<letter>[A-H])(?![A-Za-z0-9]|[.-][A-Za-z0-9])"
     r"(?:\s?(?:[(「]|:\s?)?(?P<name>(?i:exhibits|schedule of works|証拠一覧|作品目録))[)」]?)?"
 )
-_OWN_BEFORE: Final = re.compile(r"(?i)(?:\b(?:our|attached|enclosed)(?: as| in)? |(?:本書|添付)の?)$")
+_OWN_BEFORE: Final = re.compile(
+    r"(?i)(?:\b(?:our|attached|enclosed)(?: as| in)? |(?:本書|添付)の?|会員(?:各?社)?の)$"
+)
 _OWN_AFTER: Final = re.compile(r"(?i),? (?:(?:of|to) this letter|hereto|attached|enclosed)|(?:として|を)添付")
 _FOREIGN_BEFORE: Final = re.compile(
     r"(?:\b(?i:your|its|their) |['’]s |[\w,] [A-Z0-9][\w/-]* "  # Also "under ISO 27001 Annex A".

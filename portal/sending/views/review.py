@@ -437,6 +437,8 @@ def _render_review(
         rule_text = editor.rule and describe_quorum_rule(editor.rule, names)
     campaign_id = letter_review.letter.campaign_id
     categories = sorted({line.category for line in letter_review.lines} - {""})
+    letter_values = _describe_letter(act, letter_review)
+    asked = {str(doubt.message) for doubt in letter_values["annex_doubts"]}
     page = render_template(
         "sending/review.html",
         review=letter_review,
@@ -444,7 +446,7 @@ def _render_review(
         form=form,
         editor=editor,
         problems=problems,
-        checks=checks,
+        checks=[check for check in checks if str(check.sentence) not in asked],
         emails=_preview_emails(act, form, letter_review) if editor.complete else {},
         numbered_requests=_read_requests(act, form, letter_review),
         sentence=rule_text,
@@ -461,7 +463,7 @@ def _render_review(
         categories=categories,
         kinds=CONDITION_KIND_LABELS,
         hidden_kinds=list_hidden_rule_kinds(categories, letter_review.frame),
-        **_describe_letter(act, letter_review),
+        **letter_values,
         **_describe_signers(act, letter_review),
     )
     failed = problems or editor.wrong or form.errors

@@ -115,6 +115,7 @@ ONLY_EXHIBITS = {**OWN, "exhibits": frozenset({1})}
         ("別紙Ａに記載の著作物を削除してください。", OWN, [True]),
         ("Remove the works listed in Annex A.", ONLY_EXHIBITS, [True]),
         ("別紙Aに記載の著作物を削除してください。", ONLY_EXHIBITS, [True]),
+        ("会員の別紙Aに記載の著作物を削除してください。", OWN, [True]),
         ("See Annex A.", OWN, [True]),
         ("See Annex A (Exhibits).", OWN, [False]),
         ("See Annex C.", {"brief": None}, [False]),

@@ -40,3 +40,11 @@ def test_loading_example_later_changes_only_deadlines(name):
     changed = [new for old, new in zip(file.splitlines(), late.splitlines(), strict=True) if old != new]
     assert changed
     assert all(line.startswith("deadline = 2031-") for line in changed)
+
+
+@pytest.mark.parametrize(
+    ("country", "day"), [("GB", date(2027, 3, 29)), ("CA", date(2027, 10, 11)), ("JP", date(2028, 1, 3))]
+)
+def test_bank_holiday_is_not_a_working_day(country, day):
+    assert not is_working_day(day, country)
+    assert is_working_day(day + timedelta(days=1), country)
