@@ -15,7 +15,7 @@ from portal.identity.people.service import choose_language
 from portal.members import member_merge
 from portal.members import service as members
 from portal.members.invitations.contacts import invite_contacts
-from portal.members.models import Seat
+from portal.members.models import Member, Seat
 from portal.members.people import service as people
 from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson, list_colleagues
 from portal.privacy.erasure import preview_erasure
@@ -89,6 +89,14 @@ def test_successor_does_not_inherit_the_job_title(app, vote, kana):
     edit(app, vote, "correct", EMAIL, email=RIN.email, name=RIN.name)
     entry = entries(vote)[RIN.email]
     assert (entry.person.title, entry.cases[0].person.title) == ("", "")
+
+
+@pytest.mark.variation
+def test_joined_contact_is_invited_at_a_corrected_address(app, vote):
+    make_kana_contact(vote)
+    update(Member, Member.id == vote.member_ids[0], joined_at=vote.staff.at)
+    edit(app, vote, "correct", EMAIL, email="kana@company.example")
+    assert "kana@company.example" in [one.email for one in change(vote, members.list_invitations)]
 
 
 def test_corrected_name_reaches_the_letter_and_ends_nothing(app, vote, kana):

@@ -19,6 +19,7 @@ from portal.dashboard.people.listing import PersonEntry, list_people
 from portal.identity.people.email_addresses import address_key
 from portal.members.authority_rules import is_same_person_name
 from portal.members.invitations.contacts import has_contact_invitation, invite_corrected_contact
+from portal.members.invitations.joining import has_joined
 from portal.members.member_merge import list_company_ids
 from portal.members.people import service as people
 from portal.members.people.access import needs_step_up, remove_account
@@ -56,7 +57,9 @@ def correct_person(
         person = replace(person, title="")  # The form showed the leaver's title.
     if not is_someone_else:
         passing = replace(passing, account_choice=None)
-    was_invited = entry.is_contact and has_contact_invitation(session, member_id)
+    was_invited = entry.is_contact and (
+        has_contact_invitation(session, member_id) or has_joined(session, member_id)
+    )
     people.correct_person(
         session, act, member_id=member_id, email=old.email, person=person, about=passing.about
     )
