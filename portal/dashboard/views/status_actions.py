@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import wraps
 
-from flask import request
+from flask import redirect, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -33,7 +33,7 @@ from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_errors import to_form_errors
 from portal.web.mail_notices import describe_sending
-from portal.web.responses import flash_and_redirect
+from portal.web.responses import flash_and_redirect, flash_problem
 
 
 def shows_errors_on_status(view: Callable[..., ResponseReturnValue]) -> Callable[..., ResponseReturnValue]:
@@ -199,6 +199,7 @@ def resend(
         db.run(requests.resend_request, act, letter_id=stage.letter_id, member_id=member_id)
     except Conflict as error:
         if stage.round is None:
-            raise
+            flash_problem(error.sentence)
+            return redirect(url_for("desk.status", campaign_id=stage.campaign_id), 303)
         return render_round_page(act, stage.round.id, to_form_errors(error))
     return return_to_status(stage, msg("A new link is on its way. Earlier links no longer work."))

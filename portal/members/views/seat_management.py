@@ -32,6 +32,7 @@ from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.mail_notices import describe_sending
 from portal.web.parameters import validate_local_path
+from portal.web.responses import flash_problem
 
 # --- Invitations ---
 
@@ -95,7 +96,11 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
 @route(bp, "/invitations/<invitation_id>/resend", Permission.invitation_follow, methods=["POST"])
 def resend(invitation_id: str) -> ResponseReturnValue:
     """Resend an invitation with a new link."""
-    invitation = db.run(members.resend_invitation, current_actor(), invitation_id=invitation_id)
+    try:
+        invitation = db.run(members.resend_invitation, current_actor(), invitation_id=invitation_id)
+    except Conflict as error:
+        flash_problem(error.sentence)
+        return redirect(validate_local_path(request.form.get("next")) or url_for("desk.home"), 303)
     message = describe_sending(
         msg("New invitation sent to %(email)s. The previous link no longer works.", email=invitation.email)
     )

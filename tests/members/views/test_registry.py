@@ -331,6 +331,8 @@ def test_staff_resend_and_revoke_invitation_on_member_page(staff, anonymous, tmp
     anonymous.get(f"/invitation/{new_token}")
     staff.post(f"/invitations/{invitation.id}/revoke", page=f"/members/{member.id}")
     assert "was revoked" in anonymous.get(f"/invitation/{new_token}")
+    staff.post(f"/invitations/{invitation.id}/resend", page=f"/members/{member.id}", next="/members")
+    assert "already been answered or revoked" in staff.get("/members")
 
 
 @pytest.mark.variation
