@@ -38,6 +38,7 @@ from portal.signoffs.amendment_rules import list_amendments_since
 from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.requests import overview
 from portal.signoffs.requests.obstacles import map_obstacles
+from portal.signoffs.requests.service import get_case_signers
 from portal.signoffs.requests.signer_fields import list_status_details
 from portal.signoffs.rounds.earlier_signers import find_earlier_answers, find_objectors
 from portal.signoffs.rounds.outstanding import list_withdrawn_ids
@@ -214,6 +215,9 @@ def load_all_companies(
         lines = list({line.member_id: line for line in (*lines, *rows)}.values())
     if planned := _list_planned(session, status):
         _add_planned(lines, contacts, planned)
+        # A company that has a signer in the case, but none for this letter, will not be asked.
+        holders = get_case_signers(session, status.campaign.id)
+        lines = [line for line in lines if contacts[line.member_id].signers or line.member_id not in holders]
         lines = list(sort_members(lines, get_order_rule_for_language(act.language)))
     return _to_board(status, lines), contacts
 

@@ -14,9 +14,9 @@ from tests.sending.link_visitor import JANE, YAMADA, Visitor
 pytestmark = pytest.mark.integration
 
 
-def test_status_shows_signers_who_have_no_account(app, office):
+def follow_up(app, office, view):
+    """Have Jane sign, issue the letter, and return the Status page of its follow-up."""
     staff, house = office.staff, app.extensions["rensho-house"]
-    view = office.send(rule="1")
     Visitor(app).sign()
     db.run(signoffs.close_round, staff, round_id=view.id)
     digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
@@ -27,5 +27,17 @@ def test_status_shows_signers_who_have_no_account(app, office):
     issuance.seal_issue(staff, issue_id=issue.id, house=house)
     today = staff.at.date()
     db.run(start_follow_up_letter, staff, issue_id=issue.id, deadline=today + timedelta(days=30), today=today)
-    page = client_of(app, staff).get(f"/campaigns/{view.campaign_id}/status").text
+    return client_of(app, staff).get(f"/campaigns/{view.campaign_id}/status").text
+
+
+def test_status_shows_signers_who_have_no_account(app, office):
+    page = follow_up(app, office, office.send(rule="1"))
     assert (JANE in page, YAMADA in page, "No signer" in page) == (True, True, False)
+
+
+@pytest.mark.variation
+def test_status_omits_a_company_that_declined(app, office):
+    view = office.send(f"ACME, Jane Smith, {JANE}\nBoyne, Orla Byrne, orla@boyne.example", rule="1")
+    Visitor(app, "orla@boyne.example").press("Decline").press("Send answer").enter_code("Confirm and send")
+    page = follow_up(app, office, view)
+    assert (JANE in page, "Boyne" in page, "No signer" in page) == (True, False, False)
