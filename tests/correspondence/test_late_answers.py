@@ -14,6 +14,7 @@ from portal.letters.issuance import service as issuance
 from portal.letters.supplements import withdraw_name
 from portal.sending.terms import find_terms
 from portal.signoffs import service as signoffs
+from portal.signoffs import tally
 from portal.signoffs.answers.later_naming import limit_naming
 from portal.signoffs.offline.late_timing import get_first_sending, require_latest_in_case
 from portal.signoffs.offline.validation import OfflineAnswerSource
@@ -73,8 +74,8 @@ def test_late_approval_keeps_its_time_and_sends_no_request(app, issued):
     scenario, before = issued.scenario, len(read_mail(SILENT))
     page = record(issued, 2, 1)
     assert page.status == 200, page.text
-    assert "Requested by" not in page.text
-    signoff = db.read(signoffs.get_receipt, scenario.staff, signoff_id=page.path.split("/")[-1]).signoff
+    (signoff,) = db.fetch(tally.get_latest_answers, page.path.removeprefix("/rounds/")).values()
+    assert "Requested by" not in page.open(f"/signoffs/{signoff.id}").text
     assert signoff.answered_at == scenario.staff.at + MINUTE
     (notice,) = read_mail(SILENT)[before:]
     assert "ご回答の記録" in notice
@@ -101,10 +102,7 @@ def test_supplement_does_not_inherit_the_letters_message(issued):
         issued.scenario.staff,
     )
     page = record(issued, 2, 1)
-    signoff = db.read(
-        signoffs.get_receipt, issued.scenario.staff, signoff_id=page.path.split("/")[-1]
-    ).signoff
-    letter_id = db.fetch(signoffs.get_round_unchecked, signoff.round_id).letter_id
+    letter_id = db.fetch(signoffs.get_round_unchecked, page.path.removeprefix("/rounds/")).letter_id
     assert db.read(find_terms, issued.scenario.staff, letter_id=letter_id).message == ""
 
 

@@ -70,6 +70,7 @@ def record_yes(journey, officer, email, *, at=None, title=""):
     if officer.find_field("Your password").is_visible():
         officer.enter_credential("Your password", PASSWORD)
     officer.press("Record approval and authority to send")
+    officer.press(f"Receipt ({company})")
     receipt = officer.page.locator("main").text_content()
     assert f"{at:%R}" in receipt
     assert ("Listing of works" in receipt) == bool(title)

@@ -120,7 +120,7 @@ def record_emailed_yes(journey, secretary, company):
     journey.choose_naming(secretary, company)
     secretary.tick("Yes")
     secretary.press("Record approval and authority to send")
-    secretary.see("Receipt")
+    secretary.see("Answer confirmed")
     assert secretary.take_counts() == Counts(2, 1, 0)
 
 

@@ -15,6 +15,7 @@ from portal.drafting.imports.reader import import_text
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.sending import service as sending
+from portal.signoffs.answers.history import list_round_signoffs
 from portal.signoffs.offline.service import record_confirmed_answer
 from portal.signoffs.requests import service as requests
 from portal.web.jinja.filters import get_user_timezone
@@ -43,6 +44,10 @@ def find_member(office, address):
     return office.column(f"SELECT id FROM member WHERE contact_email = '{address}'")[0]
 
 
+def get_receipt_path(view, member_id):
+    return f"/signoffs/{max(one.id for one in db.fetch(list_round_signoffs, view, member_id))}"
+
+
 def test_notices_go_to_the_current_signer_with_a_personal_link(app, site, office, record):  # noqa: F811
     office.send(f"Boyne, Brian Daly, {BRIAN}")
     boyne, imported = find_member(office, BRIAN), import_text(LETTER, markdown=True)
@@ -51,7 +56,8 @@ def test_notices_go_to_the_current_signer_with_a_personal_link(app, site, office
     view = office.send(f"Boyne, Orla Byrne, {ORLA}\nACME, Jane Smith, {JANE}")
     before = read_mail(BRIAN)
     for suffix in ("", "/withdrawal", ""):
-        receipt = record(view, boyne, suffix, confirm="y").location
+        assert record(view, boyne, suffix, confirm="y").location == f"/rounds/{view.id}"
+        receipt = get_receipt_path(view, boyne)
         notice = read_mail(ORLA)[-1]
         assert "has been recorded" in notice
         assert "/sign/" in notice
@@ -69,7 +75,8 @@ def test_answer_is_confirmed_after_a_change_of_signer(app, office, record):
     boyne = find_member(office, BRIAN)
     signer = {"member_id": boyne, "name": "Orla Byrne", "email": ORLA}
     db.run(requests.request_signature, office.staff, letter_id=view.letter_id, **signer)
-    receipt = record(view, boyne, confirm="y").location
+    record(view, boyne, confirm="y")
+    receipt = get_receipt_path(view, boyne)
     assert "has been recorded" in read_mail(ORLA)[-1]
     assert Visitor(app, ORLA).start_session().page.xpath("//a[@href=$path]", path=receipt)
 

@@ -65,6 +65,10 @@ def get_answer(office, view):
     return db.fetch(tally.get_latest_answers, view.id).get(office.members[ACME])
 
 
+def open_receipt(office, view, page):
+    return page.open(f"/signoffs/{get_answer(office, view).id}")
+
+
 def test_emailed_yes_takes_one_short_form_and_a_colleague_confirms_it(site, office, staff):  # noqa: F811
     view, colleague = send(office), add_colleague(office)
     form = open_form(staff, view)
@@ -231,7 +235,8 @@ def test_job_title_is_optional_and_corrections_are_asked_in_plain_view(office, s
     form = open_form(staff, view)
     assert form.html.xpath("//input[@name='typos'][not(ancestor::details)]")
     assert form.value("typos") is None
-    assert "Jane Smith answered by email" in form.press(APPROVE, pasted=EMAIL, naming="public").text
+    form.press(APPROVE, pasted=EMAIL, naming="public")
+    assert "Jane Smith answered by email" in open_receipt(office, view, form).text
     assert "Company representative: Jane Smith\n" in read_mail(JANE)[-1]
 
 
@@ -239,7 +244,8 @@ def test_job_title_is_optional_and_corrections_are_asked_in_plain_view(office, s
 def test_yes_with_titles_to_follow_makes_no_listing_choice(app, letter, staff, by_staff):  # noqa: F811
     view, fields = send(letter), {"pasted": EMAIL, "naming": "public", "typos": "yes"}
     form = open_form(staff, view)
-    assert "Listing of works" not in form.press(APPROVE, **fields).text
+    form.press(APPROVE, **fields)
+    assert "Listing of works" not in open_receipt(letter, view, form).text
     consents = get_answer(letter, view).consents
     assert (consents.listing, consents.allows_listing, consents.corrections) == (None, False, True)
     assert "Editorial corrections: allowed" in read_mail(JANE)[-1]

@@ -176,7 +176,7 @@ def submit_offline_form(
             rows = _read_works(form) if isinstance(form, OfflineAnswerForm) and form.approves else []
             if form.confirm.data:
                 confirm = partial(offline.record_confirmed_answer, form_round_id=round_id)
-                return _show_receipt(db.run(use_case, form.verify_step_up(), confirm, rows, **entry))
+                return _report_confirmation(db.run(use_case, form.verify_step_up(), confirm, rows, **entry))
             answer = db.run(use_case, current_actor(), offline.record_offline_answer, rows, **entry)
             message = msg("The details you entered have been recorded and will take effect once confirmed.")
             return flash_and_redirect(message, "signoffs.heard_answer", heard_id=answer.id)
@@ -193,7 +193,7 @@ def _read_works(form: OfflineAnswerForm) -> list[works.WorkRow]:
     return [row for row in parse_titles(form.works_titles.data or "") if row.title in wanted]
 
 
-def _show_receipt(receipt: ReceiptView) -> ResponseReturnValue:
+def _report_confirmation(receipt: ReceiptView) -> ResponseReturnValue:
     assert receipt.signoff.recorded is not None
     answer = db.read(get_offline_answer, current_actor(), heard_id=receipt.signoff.recorded["id"])
     if answer.content.get("omits_list"):
@@ -204,7 +204,7 @@ def _show_receipt(receipt: ReceiptView) -> ResponseReturnValue:
             )
         )
     message = msg("Answer confirmed. The company will be notified.")
-    return flash_and_redirect(message, "signoffs.receipt", signoff_id=receipt.signoff.id)
+    return flash_and_redirect(message, "signoffs.show", round_id=receipt.signoff.round_id)
 
 
 def _get_roll_line(round_id: str, member_id: str) -> service.RollLine:
@@ -386,7 +386,7 @@ def confirm_heard(heard_id: str) -> ResponseReturnValue:
             receipt = db.run(
                 offline.confirm_offline_answer, form.verify_step_up(), heard_id=heard_id, shown=shown
             )
-            return _show_receipt(receipt)
+            return _report_confirmation(receipt)
     return _render_offline_answer(current_actor(), heard_id, form, None, form.problems)
 
 

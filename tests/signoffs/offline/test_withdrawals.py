@@ -8,6 +8,7 @@ import pytest
 
 from portal import db
 from portal.core.errors import Conflict, Forbidden, ValidationError
+from portal.signoffs import tally
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import OfflineAnswerSource
 from portal.signoffs.receipts.document import verify_receipt
@@ -132,7 +133,8 @@ def test_offline_withdrawal_is_recorded_and_confirmed_from_status_page(site):
     assert "cannot be issued until" in site.get(scenario.officers[0], status_url)
     assert path not in site.get(scenario.staff, status_url)
     assert "Awaiting confirmation" in site.get(scenario.staff, f"{status_url}/heard")
-    receipt_url = site.post(colleague, f"{entry_url}/confirm", page=entry_url).location
-    assert "Staff recorded this answer" in site.get(site.member(0), receipt_url)
+    assert site.post(colleague, f"{entry_url}/confirm", page=entry_url).location == status_url
+    (signoff,) = db.fetch(tally.load_withdrawals, scenario.round.id)
+    assert "Staff recorded this answer" in site.get(site.member(0), f"/signoffs/{signoff.id}")
     assert scenario.member_ids[0] not in get_current_signoffs(scenario)
     assert "no signature to withdraw" in site.get(scenario.staff, path)
