@@ -287,7 +287,12 @@ def _confirm(
     ]
     if unaccepted:
         raise ValidationError(
-            [FieldError("accepted", describe_flagged_change(finding)) for finding in unaccepted],
+            [
+                FieldError(
+                    "accepted", msg("%(change)s. Tick its box if it only fixes a typo.", change=change)
+                )
+                for change in map(describe_flagged_change, unaccepted)
+            ],
             msg("Confirm that each of these changes fixes a typo and nothing more."),
         )
     until = act.at + confirmation.window

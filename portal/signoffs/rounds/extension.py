@@ -172,7 +172,9 @@ def _check_earlier(
 
 def _validate_change(deadline_error: LazyMessage | None, reason: str, *, needs_reason: bool) -> None:
     problems = [FieldError("deadline", deadline_error)] if deadline_error else []
-    if (needs_reason and not reason) or len(reason) > MAX_REASON:
+    if needs_reason and not reason:
+        problems.append(FieldError("reason", msg("Enter a reason for changing the deadline.")))
+    elif len(reason) > MAX_REASON:
         problems.append(
             FieldError("reason", msg("Enter a reason in %(most)s characters or fewer.", most=MAX_REASON))
         )

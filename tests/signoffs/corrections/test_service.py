@@ -238,8 +238,9 @@ def test_correction_rejects_meaning_changes_and_requires_review_of_wording(scena
     with pytest.raises(Conflict, match="Another correction is awaiting"):
         propose(scenario)
     colleague = add_second_staff_user(scenario)
-    with pytest.raises(ValidationError, match="fixes a typo and nothing more"):
+    with pytest.raises(ValidationError, match="fixes a typo and nothing more") as error:
         confirm(scenario, correction, colleague, accepted=())
+    assert "Tick its box" in str(error.value.problems[0].sentence)
     db.run(
         corrections.discard_correction,
         colleague,

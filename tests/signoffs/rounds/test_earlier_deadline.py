@@ -45,7 +45,7 @@ def test_earlier_deadline_needs_a_day_and_a_reason_and_is_emailed_to_all(scenari
     scenario.carry(0, 1) if is_closed else scenario.sign(0)
     with rejected("24 hours"):
         change(scenario, AT + DAY - MINUTE)
-    with rejected("Enter a reason"):
+    with rejected("Enter a reason for changing the deadline"):
         change(scenario, AT + DAY, " ")
     assert change(scenario, AT + DAY).deadline == AT + DAY
     assert sorted(values["reason"] for _, values in list_mail("signoffs/shortened")) == ["", *[REASON] * 3]
