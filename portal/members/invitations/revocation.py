@@ -34,6 +34,19 @@ def revoke_locked_invitation(session: Session, act: Actor, row: Invitation) -> N
     log.append(session, act, "members:invitation:revoked", row.id, {})
 
 
+def revoke_staff_invitations(session: Session, act: Actor, email: str | None = None) -> int:
+    """Revoke the pending staff invitations, to *email* or to anyone, and return their number.
+
+    The caller must check permissions.
+    """
+    query = sa.select(Invitation).filter_by(member_id=None, state=InvitationState.pending)
+    query = query if email is None else query.filter_by(email_key=address_key(email))
+    rows = session.scalars(query.with_for_update()).all()
+    for row in rows:
+        revoke_locked_invitation(session, act, row)
+    return len(rows)
+
+
 def can_join_without_account(session: Session) -> bool:
     """Return True if an invitation may have no roles, which is so only at Standard assurance."""
     association = db.get_row(session, Association, 1)

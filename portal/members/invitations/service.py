@@ -32,6 +32,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key, get_email_error
+from portal.members.authority_rules import BINDING_ROLES, is_same_person_name
 from portal.members.dto import InvitationView
 from portal.members.invitations.dto import (
     build_invitation_view,
@@ -41,6 +42,7 @@ from portal.members.invitations.revocation import (
     can_join_without_account,
     message_key,
     revoke_locked_invitation,
+    revoke_staff_invitations,
 )
 from portal.members.models import (
     OFFERS_SEAT,
@@ -57,6 +59,7 @@ from portal.members.seats.service import (
     check_roles,
     get_authority_error,
     list_active_seats,
+    load_seat,
     require_administrator,
     require_seat_permission,
 )
@@ -150,7 +153,7 @@ def create_invitation(
         if follows is not None and for_contact:
             _change_contact(session, act, member_id, email, name, is_colleague=bool(follows.named_email))
     if roles:
-        check_not_already_invited(session, act, email, member_id)
+        check_not_already_invited(session, act, email, member_id, () if instead_of else roles, name)
     row, token = insert_invitation(
         session,
         act,
@@ -209,19 +212,34 @@ def get_invitee_name_error(name: str) -> LazyMessage | None:
     return identity.get_person_name_error(name)
 
 
-def check_not_already_invited(session: Session, act: Actor, email: str, member_id: str | None) -> None:
-    """Raise `Conflict` if the address already has a pending invitation or a seat at this member."""
+def check_not_already_invited(
+    session: Session,
+    act: Actor,
+    email: str,
+    member_id: str | None,
+    roles: Collection[Role] = (),
+    name: str = "",
+) -> None:
+    """Raise `Conflict` if the address already has a pending invitation or a seat at this member.
+
+    At Standard assurance, a staff user can be invited to be an officer. The invitation vouches for *name*, so
+    it must be theirs (`ValidationError`), or the role would never take effect.
+    """
     if session.scalars(select_open_invitations(email, member_id, act.at)).first() is not None:
         raise Conflict(msg("%(email)s has already been invited. Resend the invitation instead.", email=email))
     person = identity.find_person(session, email)
-    if person is not None:
-        seat = sa.select(Seat.id).where(
-            Seat.person_id == person.id, Seat.member_id == member_id, Seat.ended_at.is_(None)
+    query = sa.select(Seat.id).filter_by(member_id=member_id, ended_at=None)
+    if person is None or (seat_id := session.scalar(query.filter_by(person_id=person.id))) is None:
+        return
+    if not (BINDING_ROLES & set(roles)) - load_seat(session, seat_id).roles:
+        raise Conflict(msg("%(email)s already has access. Change this user’s roles instead.", email=email))
+    if member_id is not None or not can_join_without_account(session):
+        raise Conflict(
+            msg("To assign the Signer or Officer role, request verification of the user’s signing authority.")
         )
-        if session.scalar(seat) is not None:
-            raise Conflict(
-                msg("%(email)s already has access. Change this user’s roles instead.", email=email)
-            )
+    if name.strip() and not is_same_person_name(name, person.name):
+        problem = msg("This email address belongs to %(name)s. Enter that name.", name=person.name)
+        raise ValidationError([FieldError("name", problem)])
 
 
 def select_open_invitations(email: str, member_id: str | None, at: datetime) -> sa.Select[Invitation]:
@@ -447,11 +465,7 @@ def invite_administrator(session: Session, act: Actor, *, email: str, name: str)
         raise Conflict(msg("This account is disabled. Run `rensho person enable` first."))
     if person and any(seat.person_id == person.id for seat in administrators):
         raise Conflict(msg("%(email)s is already an administrator.", email=email))
-    pending = sa.select(Invitation).filter_by(
-        member_id=None, email_key=address_key(email), state=InvitationState.pending
-    )
-    for old in session.scalars(pending.with_for_update()).all():
-        revoke_locked_invitation(session, act, old)
+    revoke_staff_invitations(session, act, email)
     row, token = insert_invitation(
         session,
         act,

@@ -1,0 +1,67 @@
+"""A staff user becomes an officer by the same invitation as a newcomer."""
+
+import pytest
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict, Forbidden, ValidationError
+from portal.core.permissions import Role
+from portal.members import service as members
+from tests.conftest import make_actor
+from tests.members.conftest import ASSOCIATION, AT, PASSWORD, give_seat, make_person, read_invitation_tokens
+from tests.support.scenarios.invitations import invite, staff
+
+
+def set_assurance(level):
+    db.run(members.set_association, system_actor(AT), **ASSOCIATION, choices={"assurance": level})
+
+
+@pytest.fixture
+def seat(database, inbox):
+    set_assurance("standard")
+    return give_seat(make_person("ken@alliance.example", "Ken Mori", PASSWORD), None, Role.case_manager)
+
+
+def invite_as_officer(seat, act=None, name="Ken Mori"):
+    return invite(None, act or staff(), email=seat.email, roles=[Role.officer], name=name, authority="")
+
+
+def accept(seat, inbox):
+    (token,) = read_invitation_tokens(inbox)
+    db.run(members.accept_invitation, make_actor(person_id=seat.person_id, at=AT), token=token)
+
+
+def test_staff_user_becomes_an_officer_by_accepting_an_invitation(seat, inbox):
+    invite_as_officer(seat)
+    assert db.fetch(members.load_seat, seat.id).roles == {Role.case_manager}
+    accept(seat, inbox)
+    assert db.fetch(members.load_seat, seat.id).roles == {Role.case_manager, Role.officer}
+    with pytest.raises(Conflict, match="already has access"):
+        invite_as_officer(seat)
+
+
+def test_administrator_cannot_invite_themselves_to_be_an_officer(seat):
+    with pytest.raises(Forbidden, match="yourself"):
+        invite_as_officer(seat, make_actor(Role.administrator, person_id=seat.person_id, at=AT))
+
+
+def test_strict_assurance_still_requires_verification(seat):
+    set_assurance("strict")
+    with pytest.raises(Conflict, match="request verification"):
+        invite_as_officer(seat)
+
+
+@pytest.mark.variation
+def test_invitation_in_another_name_is_rejected(seat):
+    with pytest.raises(ValidationError) as caught:
+        invite_as_officer(seat, name="K. Mori")
+    assert [problem.where for problem in caught.value.problems] == ["name"]
+
+
+@pytest.mark.both_databases
+def test_removed_user_cannot_return_by_an_open_invitation(seat, inbox):
+    invite_as_officer(seat)
+    read_invitation_tokens(inbox)
+    db.run(members.end_seat, staff(), seat_id=seat.id)
+    with pytest.raises(Conflict, match="revoked"):
+        accept(seat, inbox)
