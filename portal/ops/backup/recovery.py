@@ -28,6 +28,7 @@ from portal.letters.installation import Installation
 from portal.letters.issuance import cancellation as letters
 from portal.lib.storage.store import OWNER_OBJECT_NAME
 from portal.members import service as members
+from portal.members.invitations.revocation import revoke_staff_invitations
 from portal.notifications import delivery, mailer, outbox
 from portal.ops.backup import restore
 from portal.ops.backup.archive import BackupReader, open_backup_archive
@@ -220,6 +221,7 @@ def _start_new_log(
         log.store_checkpoint(session, act, former[0].verify(closing), closing)
     log.append(session, act, LOG_RECOVERED, payload["series"], payload)
     cleanup.revoke_restored_credentials(session, act)
+    invitations = revoke_staff_invitations(session, act)  # Any of them may have been revoked since.
     outbox.cancel_messages(session, act, templates=list(outbox.SECRET_LIFETIMES))
     # Since the backup, the letter may have been sent or withdrawn.
     outbox.cancel_messages(session, act, templates=[outbox.COVER_NOTE], reason=outbox.RESTORED)
@@ -238,6 +240,7 @@ def _start_new_log(
                 "reader": seat.person_name,
                 "backup_at": gap.at.isoformat(),
                 "unscheduled": unscheduled,
+                "invitations": invitations,
             },
         )
     return votes, tuple(unscheduled), log.sign_first_checkpoint(session, act, installation.log_key)

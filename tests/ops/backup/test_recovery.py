@@ -22,6 +22,7 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, PortalError, ValidationError
 from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.identity.mfa import service as mfa
 from portal.identity.mfa import totp
 from portal.identity.mfa import verification as mfa_verification
@@ -52,6 +53,7 @@ from tests.ops.settings import fakes
 from tests.ops.settings.test_issuance import install_seal
 from tests.signoffs.requests import helpers as requests
 from tests.signoffs.scenario import create_test_campaign
+from tests.support.scenarios.invitations import invite
 from tests.support.scenarios.mail_queue import enqueue_mail
 from tests.support.sessions import bypass_step_up
 from tests.support.verification import verify_bytes
@@ -339,6 +341,7 @@ def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
     for member in range(3):
         scenario.sign(member)
     enqueue_mail(template=outbox.COVER_NOTE)
+    invite(None, system(), email="mistyped@association.example", roles=[Role.administrator])
     backup = back_up(database, installation, tmp_path / "night.zip")
     (tmp_path / "checkpoint.last").write_text(installation.log_key.sign(10_000, bytes(32)))
     with pytest.raises(log.LogInconsistentError, match="--recover"):
@@ -349,6 +352,7 @@ def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
     assert result.recovery.former[0].size == 10_000
 
     assert not query("SELECT id FROM session WHERE revoked_at IS NULL")
+    assert query("SELECT state FROM invitation WHERE email LIKE 'mistyped@%'") == ["revoked"]
     assert not query("SELECT id FROM signature_request WHERE code_hash IS NOT NULL")
     assert not query("SELECT id FROM message WHERE template = 'signoffs/code' AND state = 'queued'")
     assert query(f"SELECT last_error FROM message WHERE template = '{outbox.COVER_NOTE}'") == [
