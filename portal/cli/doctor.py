@@ -37,7 +37,7 @@ def doctor() -> None:
     results: dict[str, bool] = {}
     warnings = []
     for finding in chain(
-        checks.run_quick_checks(installation, act, show_errors=True),
+        checks.run_quick_checks(installation, act, for_operator=True),
         checks.run_full_checks(installation, act),
     ):
         if finding.level is checks.Level.warning:

@@ -105,7 +105,7 @@ def compose():
 
 
 def report(installation, act):
-    findings = checks.run_quick_checks(installation, act, show_errors=True)
+    findings = checks.run_quick_checks(installation, act, for_operator=True)
     return " ".join(str(finding.message) for finding in findings if finding.level is checks.Level.error)
 
 

@@ -153,7 +153,7 @@ def test_manual_backup_on_the_data_disk_neither_silences_nor_raises_the_reminder
 @pytest.mark.variation
 def test_warning_about_keys_names_the_nightly_backups_after_a_download(installation, tmp_path):
     db.run(save_record, after(0), Operation.manual_backup, {"missing": 0, "has_keys": True})
-    findings = checks.check_backups(replace(installation.settings, backup_dir=tmp_path), after(0))
+    findings = checks.check_backup_keys(replace(installation.settings, backup_dir=tmp_path), after(0))
     (warning,) = [str(finding.message) for finding in findings if "keys" in str(finding.message)]
     assert warning.startswith("Nightly backups")
 
@@ -163,7 +163,8 @@ def test_download_ends_the_warning_about_backups_on_the_data_disk(installation, 
 
     def list_warnings(days: int) -> list[str]:
         act = replace(start, at=start.at + timedelta(days=days))
-        findings = checks.check_backups(replace(installation.settings, backup_dir=tmp_path), act)
+        settings = replace(installation.settings, backup_dir=tmp_path)
+        findings = [*checks.check_backups(settings, act), *checks.check_backup_keys(settings, act)]
         return [str(finding.message) for finding in findings if finding.level is checks.Level.warning]
 
     nightly = {"missing": 0, "has_keys": False, "shares_disk": True}

@@ -67,10 +67,11 @@ class Finding:
         return cls(Level.passed if is_ok else Level.error, message)
 
 
-def run_quick_checks(installation: Installation, act: Actor, *, show_errors: bool) -> Iterator[Finding]:
+def run_quick_checks(installation: Installation, act: Actor, *, for_operator: bool) -> Iterator[Finding]:
     """Yield the findings of the quick checks. *act* is the system actor.
 
-    *show_errors* includes the errors of failing jobs, which may contain credentials or anyone's data.
+    *for_operator* includes advice about the server's variables, and the errors of failing jobs, which may
+    contain credentials or anyone's data.
     """
     installation = installation.current()
     names = {check.name for check in health.HEALTH_CHECKS} - _FULL_HEALTH_CHECKS
@@ -80,10 +81,12 @@ def run_quick_checks(installation: Installation, act: Actor, *, show_errors: boo
     if db.fetch(find_hold):
         yield Finding(Level.error, HOLD_MESSAGE)
     yield from _check_seal_expiry(installation, act)
-    yield from _check_jobs(act, show_errors=show_errors)
+    yield from _check_jobs(act, for_operator=for_operator)
     yield from _check_mail_queue(installation, act)
     yield from check_worker(installation.settings, act)
     yield from check_backups(installation.settings, act)
+    if for_operator:
+        yield from check_backup_keys(installation.settings, act)
     yield from check_disk_space(installation.settings)
 
 
@@ -153,9 +156,9 @@ def _check_revocation(installation: Installation) -> Iterator[Finding]:
         )
 
 
-def _check_jobs(act: Actor, *, show_errors: bool) -> Iterator[Finding]:
+def _check_jobs(act: Actor, *, for_operator: bool) -> Iterator[Finding]:
     failing = db.read(queue.list_failing_jobs, act)
-    if show_errors:
+    if for_operator:
         for job in failing:
             yield Finding(Level.error, msg("A background task is failing: %(job)s", job=job))
     elif failing:
@@ -174,7 +177,7 @@ def _check_mail_queue(installation: Installation, act: Actor) -> Iterator[Findin
     if settings.mail == "inbox" and not settings.local:
         yield Finding(
             Level.error,
-            msg("No email server is set up, so no emails are sent. Add one in Settings, or set RENSHO_MAIL."),
+            msg("No email server is set up, so no emails are sent. Add one in Settings."),
         )
     if warning := diagnostics.check_links(settings):
         yield Finding(Level.warning, warning)
@@ -252,7 +255,7 @@ _NOT_WORK: Final = (
 
 
 def check_backups(settings: Settings, act: Actor) -> Iterator[Finding]:
-    """Report failed, overdue and missing backups, and those that could not replace a lost disk.
+    """Report failed, overdue and incomplete backups, and old work that a lost disk would take with it.
 
     Only the recorded results are read, because the worker alone may have access to the folder.
     """
@@ -260,18 +263,18 @@ def check_backups(settings: Settings, act: Actor) -> Iterator[Finding]:
     last = schedule.find_last_backup(stored)
     if settings.backup_dir is not None:
         yield from _check_schedule(settings, stored, act)
-        if last is None:
-            yield Finding(Level.warning, msg("No backup has been created yet."))
-    elif last is None:
-        yield Finding(
-            Level.warning,
-            msg("No backup was created in the last week. Set RENSHO_BACKUP_DIR to back up every night."),
-        )
     if last is not None:
         yield Finding(Level.passed, msg("The last backup was created at %(at)s.", at=_format_time(last.at)))
     if problem := describe_unsaved_work(stored, act):
         yield Finding(Level.warning, problem)
-    nightly = stored.get(Operation.scheduled_backup)
+    if problem := describe_missing_files(last):
+        yield Finding(Level.error, problem)
+
+
+def check_backup_keys(settings: Settings, act: Actor) -> Iterator[Finding]:
+    """Warn if the backups that the server makes lack the keys. A downloaded backup always has them."""
+    stored = db.read(records.get_records, act)
+    last, nightly = schedule.find_last_backup(stored), stored.get(Operation.scheduled_backup)
     shares_disk = nightly is not None and nightly.details["shares_disk"]  # Then keys would not help.
     if settings.backup_dir is not None and not settings.backup_passphrase and not shares_disk:
         yield Finding(
@@ -285,8 +288,6 @@ def check_backups(settings: Settings, act: Actor) -> Iterator[Finding]:
                 "RENSHO_BACKUP_PASSPHRASE (--keys for a manual backup), or store a copy of the “keys” folder."
             ),
         )
-    if problem := describe_missing_files(last):
-        yield Finding(Level.error, problem)
 
 
 def describe_unsaved_work(stored: Mapping[str, Record], act: Actor) -> LazyMessage | None:

@@ -44,7 +44,7 @@ def get_system_status(installation: Installation, act: Actor) -> SystemStatus:
     stored = db.read(records.get_records, act)
     full_check = stored.get(Operation.full_check)
     return SystemStatus(
-        findings=_sort(checks.run_quick_checks(installation, system_actor(act.at), show_errors=False)),
+        findings=_sort(checks.run_quick_checks(installation, system_actor(act.at), for_operator=False)),
         full_findings=[
             Finding(Level(level), multilingual_message(texts))
             for level, texts in (full_check.details["findings"] if full_check else ())

@@ -191,7 +191,7 @@ def test_second_worker_does_not_start_while_a_backup_runs(installation, folder, 
 
 
 def test_backup_is_overdue_six_hours_after_its_time(installation):
-    assert "No backup" in report(installation, NOON, Level.warning)
+    assert not report(installation, NOON, Level.warning)
     assert not report(installation, NOON, Level.error)
     run_worker(installation, NOON)
     assert not report(installation, NOON + 20 * HOUR, Level.error)

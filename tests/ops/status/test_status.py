@@ -76,7 +76,7 @@ def run_command(app, *arguments):
 def report(installation, level, at=None):
     """Return the messages of the quick checks at *level*, joined into one string."""
     findings = checks.run_quick_checks(
-        installation, system_actor(at) if at else system_now(), show_errors=True
+        installation, system_actor(at) if at else system_now(), for_operator=True
     )
     return " ".join(str(finding.message) for finding in findings if finding.level is level)
 
@@ -170,12 +170,14 @@ def test_doctor_reports_a_revoked_seal_or_an_unknown_status(app, monkeypatch):
 @pytest.mark.parametrize("settings", [{}])
 def test_manual_backup_is_reported_by_doctor_and_the_status_page(app, client, tmp_path):
     before = run_command(app, "doctor")
-    assert (before.exit_code, "Warning: No backup" in before.output) == (0, True)
+    assert (before.exit_code, "No backup" in before.output) == (0, False)
     assert run_command(app, "backup", str(tmp_path / "manual.rensho")).exit_code == 0
     after = run_command(app, "doctor").output
-    assert "No backup" not in after
     assert "Warning: Backups do not include the keys" in after
-    assert "manual.rensho" in read_page(client)
+    shown = read_page(client)
+    assert "manual.rensho" in shown
+    assert str(tmp_path) not in shown
+    assert "RENSHO_" not in shown
 
 
 @pytest.mark.variation
@@ -239,7 +241,7 @@ def test_doctor_fails_for_each_group_of_settings_that_cannot_be_decrypted(app, i
             certificates=pem,
         )
         db.run(lambda session, _act, write=write: write(session), system_now())
-        findings = checks.run_quick_checks(app.extensions["rensho-house"], system_now(), show_errors=True)
+        findings = checks.run_quick_checks(app.extensions["rensho-house"], system_now(), for_operator=True)
         errors = [
             finding.message.render_by_language(["en"])["en"]
             for finding in findings
