@@ -140,3 +140,16 @@ def test_submission_that_does_not_happen_leaves_the_button_usable(page, presses)
     expect(page.locator(BUSY)).to_have_count(0)
     press(page, "wait")
     assert presses == ["wait"]
+
+
+def test_download_clears_the_errors_of_the_attempt_before(page):
+    page.evaluate("""() => {
+        form.toggleAttribute("data-clears-errors");
+        form.insertAdjacentHTML("beforebegin", '<div class="note note-bad" role="alert">Problem</div>');
+        form.insertAdjacentHTML("beforeend", '<div class="field-bad"><p class="error">No match</p></div>');
+        form.note.ariaInvalid = "true";
+    }""")
+    errors = page.locator(".note-bad, .field-bad, .error, [aria-invalid]")
+    expect(errors).to_have_count(4)
+    press(page, "file")
+    expect(errors).to_have_count(0)
