@@ -33,12 +33,15 @@ def abandon(letter_id: str) -> ResponseReturnValue:
     return flash_and_redirect(msg("Letter discarded."), "drafting.letter", letter_id=letter_id)
 
 
-@route(bp, "/rounds/<round_id>/what-if", Permission.countersignature_read)
+@route(bp, "/rounds/<round_id>/what-if", Permission.countersignature_read, methods=("GET", "POST"))
 def what_if(round_id: str) -> ResponseReturnValue:
-    """Show the result as if the selected members had approved. Nothing is stored."""
+    """Show the result as if the selected members had approved. Nothing is stored.
+
+    The selection is posted, because a URL has no room for a hundred members.
+    """
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
     outcome = db.read(
-        service.simulate_approvals, act, round_id=round_id, approving=request.args.getlist("approves")
+        service.simulate_approvals, act, round_id=round_id, approving=request.form.getlist("approves")
     )
     return render_template("signoffs/what_if.html", round=view, outcome=outcome)

@@ -511,6 +511,7 @@ BODIES: Mapping[str, BodySource] = {
     # Its only redirect is to a locked list. tests/signoffs/schedule/test_earlier_lists.py reuses a real one.
     "signoffs.reuse_works": {"list": "unknown"},
     "signoffs.upload_works": lambda _world: {"file": _file(_CSV, "works.csv")},
+    "signoffs.what_if": {},
     "signoffs.withdraw": lambda _world: {"key": new_id(), "shown": "undoes"},
     "works.answer_claim": {"whose": "joint", "share": "1/2"},
     "works.answer_matches": {"do": "confirm"},

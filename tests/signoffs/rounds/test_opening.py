@@ -247,7 +247,7 @@ def test_what_if_page_shows_approvals_still_needed(site):  # noqa: F811
     url = f"/rounds/{open_vote(site)}"
     page = site.get(site.scenario.staff, f"{url}/what-if")
     assert "Minimum additional signatures needed: 2." in page
-    query = "&".join(f"approves={member}" for member in site.scenario.member_ids[:2])
-    page = site.get(site.scenario.staff, f"{url}/what-if?{query}")
+    assert f'<form method="post" action="{url}/what-if">' in page
+    page = site.post(site.scenario.staff, f"{url}/what-if", 200, approves=site.scenario.member_ids[:2]).text
     assert "If the 2 selected companies sign:" in page
     assert "Minimum additional signatures" not in page
