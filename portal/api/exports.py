@@ -6,6 +6,8 @@ their own exports (`portal.works.exports`).
 
 from __future__ import annotations
 
+import io
+import zipfile
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
@@ -63,12 +65,16 @@ EXPORT_TABLES: Final = {
     "messages": ExportTable(msg("Emails")),
     "log": ExportTable(msg("Transparency log")),
 }
+_ALL_TABLES: Final = "all"
+EXPORT_CHOICES: Final = {_ALL_TABLES: msg("All tables")} | {
+    name: table.title for name, table in EXPORT_TABLES.items()
+}
 
 
 def request_table_export(session: Session, act: Actor, *, table: str, kind: str) -> str:
-    """Enqueue a background task that exports a table, and return the task's id.
+    """Enqueue a background task that exports a table, or all as a ZIP file, and return the task's id.
 
-    *table* is a key of `EXPORT_TABLES` and *kind* a key of `tabular.EXPORT_MEDIA_TYPES`.
+    *table* is a key of `EXPORT_CHOICES` and *kind* a key of `tabular.EXPORT_MEDIA_TYPES`.
     """
     require_permission(act, Permission.table_export)
     return tasks.enqueue_task(
@@ -76,8 +82,8 @@ def request_table_export(session: Session, act: Actor, *, table: str, kind: str)
         act,
         kind=TABLE_EXPORT_TASK,
         key=f"{TABLE_EXPORT_TASK}:{table}:{kind}",
-        title=msg("Export “%(name)s” (.%(kind)s)", name=EXPORT_TABLES[table].title, kind=kind),
-        steps=(TaskStep(msg("Collect data"), 1), TaskStep(msg("Create files"), 1)),
+        title=msg("Export “%(name)s” (.%(kind)s)", name=EXPORT_CHOICES[table], kind=kind),
+        steps=(TaskStep(msg("Create files"), 1),),
         payload={"table": table, "kind": kind},
         onward=NextLink("/exports", msg("Export another table")),
     )
@@ -88,18 +94,39 @@ def make_table_export_handler(house: Installation) -> TaskHandler:
 
     def export(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         table, kind = payload["table"], payload["kind"]
-        progress.step(0)
-        items = list(_iter_table_items(act, table, house))
-        progress.step(1)
-        headings = list(tabular.list_export_columns(OPERATIONS[f"list_{table}"].item, items))
-        data = tabular.write_export_file(kind, table, headings, tabular.build_export_rows(headings, items))
-        summary = msg_plural("%(n)s row exported.", "%(n)s rows exported.", len(items))
+        if table == _ALL_TABLES:
+            data, count = _write_all_tables(act, kind, house, progress)
+            name, media_type = "tables.zip", "application/zip"
+        else:
+            data, count = _write_table(act, table, kind, house)
+            name, media_type = f"{table}.{kind}", tabular.EXPORT_MEDIA_TYPES[kind]
+        summary = msg_plural("%(n)s row exported.", "%(n)s rows exported.", count)
         return TaskResult(
-            lambda _session, _act: summary,
-            TaskFile(house.passing.put(data), f"{table}.{kind}", tabular.EXPORT_MEDIA_TYPES[kind], len(data)),
+            lambda _session, _act: summary, TaskFile(house.passing.put(data), name, media_type, len(data))
         )
 
     return export
+
+
+def _write_table(act: Actor, table: str, kind: str, house: Installation) -> tuple[bytes, int]:
+    """Return the table's file and its number of rows."""
+    items = list(_iter_table_items(act, table, house))
+    headings = list(tabular.list_export_columns(OPERATIONS[f"list_{table}"].item, items))
+    rows = tabular.build_export_rows(headings, items)
+    return tabular.write_export_file(kind, table, headings, rows), len(rows)
+
+
+def _write_all_tables(
+    act: Actor, kind: str, house: Installation, progress: TaskProgress
+) -> tuple[bytes, int]:
+    buffer, total = io.BytesIO(), 0
+    with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as archive:
+        for done, table in enumerate(EXPORT_TABLES):
+            progress(done, len(EXPORT_TABLES))
+            data, count = _write_table(act, table, kind, house)
+            archive.writestr(f"{table}.{kind}", data)
+            total += count
+    return buffer.getvalue(), total
 
 
 def _iter_table_items(act: Actor, table: str, house: Installation) -> Iterator[dict[str, Any]]:

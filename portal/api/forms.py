@@ -64,7 +64,7 @@ class ExportForm(Form):
     table = SelectField(
         _l("Table"),
         choices=lambda: [
-            (name, table.title.render(current_language())) for name, table in exports.EXPORT_TABLES.items()
+            (name, title.render(current_language())) for name, title in exports.EXPORT_CHOICES.items()
         ],
     )
     kind = RadioField(

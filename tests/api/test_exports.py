@@ -3,6 +3,7 @@
 import csv
 import io
 import re
+import zipfile
 
 import pytest
 from icalendar import Calendar
@@ -52,8 +53,9 @@ def test_every_api_list_can_be_exported_as_a_table(portal, api):
         worker.drain()
         return auditor.get(f"{task_url}/file").data
 
+    archive = zipfile.ZipFile(io.BytesIO(export("all", "csv")))
     tables = {
-        name: list(csv.DictReader(io.StringIO(export(name, "csv").decode("utf-8-sig"))))
+        name: list(csv.DictReader(io.StringIO(archive.read(f"{name}.csv").decode("utf-8-sig"))))
         for name in exports.EXPORT_TABLES
     }
     assert [name for name, rows in tables.items() if not rows] == ["supporters"]  # The scenario has none.
@@ -65,6 +67,8 @@ def test_every_api_list_can_be_exported_as_a_table(portal, api):
         ("proposals", "letter_proposal"),
     ):
         assert [len(tables[name])] == api_scenario.query_column(f"SELECT count(*) FROM {table}")
+    assert all(row["subject.en"] or row["subject.ja"] for row in tables["signoffs"])
+    assert {bool(row["answered_by"]) for row in tables["signoffs"] if row["decision"]} == {True}
     assert tables["members"][-1]["names.en"] == "'=1+1"
     header, *rows = (
         CalamineWorkbook.from_filelike(io.BytesIO(export("members", "xlsx")))
@@ -75,6 +79,16 @@ def test_every_api_list_can_be_exported_as_a_table(portal, api):
         *tables["members"][:-1],
         tables["members"][-1] | {"names.en": "=1+1"},
     ]
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("role", [Role.case_manager, Role.administrator])
+def test_every_role_that_exports_gets_all_tables(portal, role):
+    client = client_of(portal, api_scenario.create_user(role))
+    task_url = submit(client, "/exports", table="all", kind="xlsx").location
+    portal.extensions["rensho-worker"]().drain()
+    archive = zipfile.ZipFile(io.BytesIO(client.get(f"{task_url}/file").data))
+    assert archive.namelist() == [f"{name}.xlsx" for name in exports.EXPORT_TABLES]
 
 
 def test_xlsx_export_rejects_oversized_cell_instead_of_truncating():

@@ -176,6 +176,8 @@ class SignoffState(ResponseModel):
         datetime | None,
         Field(description="When it withdrew after the letter got its number. The letter still counts it."),
     ] = None
+    answered_by: Annotated[str | None, Field(description="The name of the person who answered.")] = None
+    subject: Annotated[Texts, Field(description="The subject of the letter.")]
 
 
 class Reminded(ResponseModel):
@@ -206,6 +208,7 @@ def _serialize_answer(signoff: signoffs.SignoffView | None) -> dict[str, object]
         "naming": signoff and signoff.consents and signoff.consents.naming,
         "reservation": signoff and signoff.reservation and signoff.reservation.state,
         "answered_at": signoff and signoff.at,
+        "answered_by": signoff and signoff.answered_by,
     }
 
 
@@ -283,6 +286,7 @@ def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) ->
             round_id=round_id,
             state=states.get(member.member_id, "unanswered"),
             withdrawn_at=late.get(member.member_id),
+            subject=view.subject,
             **_serialize_answer(answers.get(member.member_id)),
         )
         for member in get_signed_roll(session, round_id)
