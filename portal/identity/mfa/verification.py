@@ -131,7 +131,8 @@ def _use_recovery_code(session: Session, act: Actor, *, person_id: str, code: st
         .returning(RecoveryCode.code_hash)
     ).first()
     if used_hash is None:
-        raise _wrong_code_error()
+        problem = msg("This recovery code is incorrect or has already been used. Enter another one.")
+        raise ValidationError([FieldError("code", problem)])
     remaining = mfa.enrolled_factors(session, person_id).recovery_left
     log.append(session, act, "identity:recovery:used", new_id(), {"left": remaining})
     mfa.notify_factor_event(session, act, person_id=person_id, what="code_used", left=remaining)

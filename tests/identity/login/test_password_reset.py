@@ -554,7 +554,7 @@ def test_reset_tokens_are_not_interchangeable_with_other_tokens(app, browser, us
     invitation_token = db.run(
         members.create_first_administrator, make_system_actor(), email="boss@alliance.example", name="Boss"
     )
-    browser.get(f"/reset/{invitation_token}", 404)
+    assert 'href="/reset"' in browser.get(f"/reset/{invitation_token}", 404)
     link = request_reset_link(browser)
     browser.get(f"/invitation/{token_of(link)}", 404)
     request_id = db.read(lambda s, _a: s.scalar(sa.select(Job.payload)), make_system_actor())["asked"]

@@ -261,10 +261,11 @@ def test_recovery_code_works_once_notifies_user_and_allows_factor_change(person,
     signoff_args = {**arguments, "permission": Permission.signoff_place}
     assert db.read(identity.get_current_proof, anonymous(60), **signoff_args) is None
     step = identity.sign_in(anonymous(60), email=EMAIL, password=PASSWORD)
-    with pytest.raises(ValidationError):
+    with pytest.raises(ValidationError) as caught:
         identity.complete_second_step(
             anonymous(60), token=step.token, answer=identity.SubmittedCredentials(code=codes[3])
         )
+    assert "This recovery code" in str(caught.value.problems[0].sentence)
 
 
 def test_recovery_code_is_rejected_as_step_up_for_signoff(person):
