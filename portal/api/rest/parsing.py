@@ -19,6 +19,10 @@ from portal.core.i18n.messages import LazyMessage, msg
 ModelT = TypeVar("ModelT", bound=RequestModel)
 _MAX_ERRORS: Final = 50
 """The maximum number of errors in one response."""
+_MAX_TOKENS: Final = 500_000
+"""The maximum number of `_TOKEN` matches in a body. A request with 2,000 signers has under 100,000."""
+_TOKEN: Final = re.compile(rb'"(?:[^"\\]++|\\.)*+"?|[,\[{]')
+"""A string, comma or opening bracket in JSON."""
 _CONTROL: Final = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]")
 _ERROR_MESSAGES: Final = {
     "missing": msg("This field is required."),
@@ -41,6 +45,8 @@ def parse_request_body(shape: type[ModelT], data: bytes) -> ModelT:
     Raises `MalformedRequestError` for a schema violation, and `PortalValidationError` for control characters
     or an implausible year.
     """
+    if any(islice(_TOKEN.finditer(data), _MAX_TOKENS, None)):  # Pydantic builds all values, then counts them.
+        raise MalformedRequestError([FieldError("", msg("The request body contains too many values."))])
     try:
         model = shape.model_validate_json(data, strict=True)
     except ValidationError as error:

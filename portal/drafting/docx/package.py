@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import io
 import posixpath
+import re
 import zipfile
 import zlib
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import Any, Final
 
 from lxml import etree
@@ -25,6 +27,8 @@ MAX_BYTES: Final = 10 * 2**20
 MAX_READ: Final = 30 * 2**20
 """Maximum total uncompressed bytes of the parts that are read. A 100-page letter has 1 to 2 MB."""
 MAX_PARTS: Final = 1_000
+MAX_PARAGRAPHS: Final = 10_000
+_PARAGRAPH_TAG: Final = re.compile(rb"<(?:\w+:)?p[\s/>]")
 _ALLOWED_EXTERNAL_TYPES: Final = frozenset({"hyperlink", "attachedTemplate"})
 """External relationships that are normal in Word files. Other types would load content on opening."""
 _PART_TYPES: Final = frozenset(
@@ -193,8 +197,10 @@ class _Package:
         return data
 
     def _xml(self, name: str) -> Any:
-        """Parse a part. Raises `ValidationError` for a ZIP bomb, a DTD or malformed XML."""
+        """Parse a part. Raises `ValidationError` for too much content, a DTD or malformed XML."""
         data = self._read(name)
+        if any(islice(_PARAGRAPH_TAG.finditer(data), MAX_PARAGRAPHS, None)):  # Before the tree takes memory.
+            raise make_file_error(msg("The file has more than %(most)s paragraphs.", most=MAX_PARAGRAPHS))
         for strict, transitional in _STRICT_NAMESPACES.items():
             data = data.replace(strict, transitional)
         parser = etree.XMLParser(

@@ -24,7 +24,7 @@ from portal.drafting.docx.char_stream import (
 )
 from portal.drafting.docx.formatting import WordFormatting
 from portal.drafting.docx.inside_address import remove_inside_addresses
-from portal.drafting.docx.package import DocxParts, make_file_error
+from portal.drafting.docx.package import MAX_PARAGRAPHS, DocxParts, make_file_error
 from portal.drafting.docx.structure import (
     DIGEST_NAME,
     PassageKind,
@@ -38,7 +38,6 @@ from portal.drafting.text.blocks import LIST_KINDS
 from portal.drafting.text.document import Document
 from portal.drafting.text.edits import ChangeKind
 
-MAX_PARAGRAPHS: Final = 10_000
 MIN_RECOGNIZED_SHARE: Final = 0.25
 """A file with less than this share of a language's blocks is another text, not an edit of this one."""
 MAX_COMMENT: Final = 4_000
@@ -130,7 +129,7 @@ def read_char_stream(
         stream = reader.stream(file.body)
     except (OverflowError, RecursionError) as error:
         raise make_file_error(msg("The file contains too much text for a letter.")) from error
-    if sum(char.ends is not None for char in stream) > MAX_PARAGRAPHS:
+    if sum(char.ends is not None for char in stream) > MAX_PARAGRAPHS:  # Images and empty cells count too.
         raise make_file_error(msg("The file contains too much text for a letter."))
     stream, edited_addresses = remove_inside_addresses(stream)
     reader.loose.extend(edited_addresses)

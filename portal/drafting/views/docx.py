@@ -26,7 +26,6 @@ from portal.drafting.composition.composer import format_address_with_agent
 from portal.drafting.discussion.passages import get_language_text, get_passage
 from portal.drafting.docx import importer, package, reader, writer
 from portal.drafting.docx.accepted_text import ImportedChange
-from portal.drafting.docx.reader import DocxImportResult
 from portal.drafting.docx.writer import MIMETYPE, DocxMetadata
 from portal.drafting.finished_pdf import require_typed_text
 from portal.drafting.forms.imports import get_upload_store
@@ -140,7 +139,6 @@ def word(revision_id: str) -> ResponseReturnValue:
         data = upload.read(package.MAX_BYTES + 1) if upload is not None else b""
         with form.catch_errors(ValidationError, inline=False):
             revision = _find_source_revision(act, revision, data)
-            _read_upload(revision, data)
             digest = get_upload_store().put(data).removeprefix("sha256:")
             return redirect(
                 url_for(".word", revision_id=revision.id, file=digest, name=get_upload_name(upload)), 303
@@ -160,6 +158,8 @@ def _render_page(act: Actor, revision: RevisionView, form: WordUploadForm) -> st
             source_digest = reader.get_source_digest(parts)
         except NotFound:
             problems = (FieldError("file", msg("The file is no longer available. Upload it again.")),)
+        except ValidationError as error:  # The upload checks only the package, so that the text is read once.
+            problems = tuple(error.problems)
     rules = get_letter_rules(revision.letter_id)
     import_form = WordImportForm(None, file=file, name=request.args.get("name", "")).set_audience_choices(
         rules
@@ -201,7 +201,9 @@ def take_word(revision_id: str) -> ResponseReturnValue:
         get_upload_store().remove(digest)
         return flash_and_redirect(msg("Upload cancelled."), ".revision", revision_id=revision_id)
     service.require_not_issued(db.fetch(service.load_letter, revision.letter_id))
-    result = _read_upload(revision, get_upload_store().get(digest))
+    result = reader.read_docx_edits(
+        package.open_docx(get_upload_store().get(digest)), revision.document, revision.number
+    )
     selected = set(request.form.getlist("take"))
     changes = [change for number, change in enumerate(result.changes) if f"change-{number}" in selected]
     found = importer.list_comments(result, revision.document.prevails, act.language)
@@ -232,10 +234,6 @@ def _list_senders(act: Actor, revision: RevisionView) -> list[tuple[str, str]]:
     return sorted(
         ((key, get_localized_text(name, act.language)) for key, name in names.items()), key=itemgetter(1)
     )
-
-
-def _read_upload(revision: RevisionView, data: bytes) -> DocxImportResult:
-    return reader.read_docx_edits(package.open_docx(data), revision.document, revision.number)
 
 
 def _find_source_revision(act: Actor, revision: RevisionView, data: bytes) -> RevisionView:

@@ -9,6 +9,7 @@ from portal.api.v1 import OPERATIONS
 from portal.api.v1.campaigns import AddresseeEntry
 from portal.api.v1.members import RegistryFile
 from portal.api.v1.sending import Sending
+from tests.support.memory import measure_peak
 
 
 def list_locations(model, body):
@@ -37,3 +38,18 @@ def test_no_operation_validates_past_an_invalid_item():
 
 def test_thousands_of_unknown_fields_are_reported_as_one_error():
     assert list_locations(RegistryFile, dict.fromkeys(range(6_000))) == [""]
+
+
+def test_body_with_millions_of_values_is_rejected_without_building_them():
+    data = b'{"signers": [' + b"{}," * 2_000_000 + b"{}]}"
+
+    def reject():
+        with pytest.raises(MalformedRequestError) as caught:
+            parse_request_body(Sending, data)
+        assert "too many values" in caught.value.problems[0].sentence.render("en")
+
+    assert measure_peak(reject) < len(data)
+
+
+def test_punctuation_within_a_string_is_not_counted_as_values():
+    assert "message" in list_locations(Sending, {"message": '",[{\\' * 600_000})

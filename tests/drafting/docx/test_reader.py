@@ -444,7 +444,8 @@ HOSTILE = {
     "comments on everything": (with_overlapping_comments, "too much text"),
     "deep nesting": (lambda: with_body(BODY.replace("<w:body>", "<w:body>" + "<w:sdt>" * 9_000)), "could not be read"),
     "much text": (lambda: with_body(BODY.replace("three", "x" * 1_100_000)), "too much text"),
-    "many paragraphs": (lambda: with_body(BODY.replace("<w:body>", "<w:body>" + "<w:p/>" * 11_000)), "too much text"),
+    "many paragraphs": (lambda: with_body(BODY.replace("<w:body>", "<w:body>" + "<w:p/>" * 11_000)), "more than 10,?000 paragraphs"),
+    "many cells": (lambda: with_body(BODY.replace("<w:body>", f"<w:body><w:tbl><w:tr>{'<w:tc/>' * 11_000}</w:tr></w:tbl>")), "too much text"),
     "macros": (lambda: with_part("word/vbaProject.bin", b"x"), "macros"),
     "macros by type": (
         lambda: with_part("[Content_Types].xml", TYPES.replace("document.main+xml", "document.macroEnabled.main+xml")),
@@ -462,6 +463,12 @@ def test_malformed_or_malicious_word_file_is_rejected_with_reason(name):
     make, reason = HOSTILE[name]
     with pytest.raises(ValidationError, match=reason):
         import_letter(make())
+
+
+def test_file_with_too_many_paragraphs_is_rejected_before_it_is_parsed():
+    unclosed = "<w:p>" * 200_000  # The parser would report malformed XML.
+    with pytest.raises(ValidationError, match=r"more than 10,?000 paragraphs"):
+        package.open_docx(with_body(BODY.replace("<w:body>", "<w:body>" + unclosed)))
 
 
 @pytest.mark.hostile

@@ -3,6 +3,7 @@
 import io
 import re
 from datetime import UTC, datetime, timedelta
+from unittest.mock import patch
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
@@ -121,6 +122,25 @@ def test_word_file_is_compared_with_revision_it_was_exported_from(app, scenario,
     response = upload(staff, later, data)
     assert f"/revisions/{revision.id}/word" in response.location
     assert "within ten days" in staff.get(response.location).text
+
+
+def test_text_is_read_once_from_upload_to_preview(app, scenario, revision):
+    staff = client_of(app, scenario.staff)
+    data = download_and_edit(staff, revision).save()
+    with patch("portal.drafting.docx.reader.read_docx_edits", wraps=read_docx_edits) as read:
+        assert "within ten days" in staff.get(upload(staff, revision, data).location).text
+    assert read.call_count == 1
+
+
+def test_file_with_another_text_returns_to_the_upload_form_with_reason(app, scenario, revision):
+    staff = client_of(app, scenario.staff)
+    data = staff.get(f"/revisions/{revision.id}.docx").data
+    body = re.sub(
+        rb"(?s)<w:body>.*</w:body>", b"<w:body><w:p/></w:body>", read_part(data, "word/document.xml")
+    )
+    response = staff.get(upload(staff, revision, repack_docx(data, {"word/document.xml": body})).location)
+    assert "The file does not match this letter." in response.text
+    assert 'type="file"' in response.text
 
 
 def test_unusable_word_upload_is_rejected_with_reason(app, scenario, revision):
