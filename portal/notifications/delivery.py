@@ -17,7 +17,7 @@ from datetime import UTC, datetime, timedelta
 from email.message import EmailMessage
 from functools import cache
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -36,7 +36,14 @@ from portal.notifications.copies import IN_FLIGHT_KEY, claim_copies
 from portal.notifications.dsn import redact_server_text
 from portal.notifications.failures.resend import FailedEmail
 from portal.notifications.graph.transport import create_graph_mailer
-from portal.notifications.leases import LEASE, has_due_message, lease_first, lease_next
+from portal.notifications.leases import (
+    LEASE,
+    has_due_message,
+    lease_first,
+    lease_group,
+    lease_next,
+    release_lease,
+)
 from portal.notifications.mailer import (
     MailBackend,
     Mailer,
@@ -48,7 +55,7 @@ from portal.notifications.mailer import (
     UnknownOutcomeError,
     configure_mailer,
 )
-from portal.notifications.models import MESSAGE_TRANSITIONS, Message, MessageState
+from portal.notifications.models import MESSAGE_TRANSITIONS, URGENT, Message, MessageState
 from portal.notifications.outbox import COVER_NOTE, EXPIRED, OUTCOME_UNKNOWN
 from portal.notifications.queue_status import (
     QUEUE_LOCK,
@@ -82,9 +89,9 @@ _CHECK_EXPIRY_AFTER: Final = timedelta(hours=1)
 MAX_SEND_ATTEMPTS: Final = 300
 """A backstop in case the clock is wrong: more attempts than fit into `RETRY_PERIOD`."""
 MIN_BATCH_SIZE: Final = 20
-"""The number of messages that one call of `deliver_due` attempts, unless it exceeds `HARD_TIME_LIMIT`."""
+"""The number of ordinary messages that `deliver_due` attempts, unless it exceeds `HARD_TIME_LIMIT`."""
 SOFT_TIME_LIMIT: Final = 0.4
-"""After `MIN_BATCH_SIZE` messages, sending continues only until this many seconds have elapsed.
+"""After `MIN_BATCH_SIZE` ordinary messages, sending continues only until this many seconds have elapsed.
 
 The job runs every second, and the rest of that second is left for web requests.
 """
@@ -162,33 +169,45 @@ def _mark_sent(message_id: str, at: datetime, accepted_as: str | None) -> sa.Exe
     )
 
 
-def _record_outcome(
+class _Attempt(NamedTuple):
+    """An attempt and its error, if any. It carried *copies*, and was composed from the last of them."""
+
+    copies: Sequence[Message]
+    error: Exception | None
+
+
+def _lease_first_group(session: Session, act: Actor, *, letters: bool | None) -> list[Message]:
+    return lease_group(session, act, lease_first(session, act, letters=letters))
+
+
+def _record_outcomes(
     session: Session,
     act: Actor,
     *,
-    copies: Sequence[Message],
+    group: Sequence[Message],
+    attempts: Sequence[_Attempt],
     mail: Mailer,
-    error: Exception | None,
     more: bool,
     letters: bool | None,
-) -> Message | None:
-    """Record the outcome of an attempt. With *more*, lease the next message in the same commit.
-
-    *copies* are the messages that the attempt carried, ending with the one that it was composed from.
-    """
-    due, is_outage = copies[-1], isinstance(error, OSError)
-    if is_outage or due.paused_since or mail.rate or mail.daily_limit or mail.uses_graph:
+) -> list[Message]:
+    """Record the attempts on *group*, and release the rest of it. With *more*, lease the next group."""
+    is_outage = isinstance(attempts[-1].error, OSError)  # An outage ends the batch.
+    if is_outage or group[0].paused_since or mail.rate or mail.daily_limit or mail.uses_graph:
         db.acquire_advisory_lock(session, QUEUE_LOCK)  # Before any row lock, to avoid deadlocks.
-    if due.paused_since and not is_outage:
+    if group[0].paused_since and not is_outage:
         clear_pause(session)
-    accepted_as = None if isinstance(mail.backend, InboxMailer) else mail.format_message_id(due.id)
-    for copy in copies:
-        if error is None:
-            _mark_sent(session, copy.id, act.at, accepted_as)
-        else:
-            _record_failure(session, act, copy, error)
-    is_paused = mail.uses_graph and get_pause(session) is not None  # Another worker may have been throttled.
-    return lease_next(session, act, letters=letters) if more and not is_paused else None
+    for message in group[len(attempts) :]:
+        release_lease(session, message)
+    for copies, error in attempts:
+        accepted_as = None if isinstance(mail.backend, InboxMailer) else mail.format_message_id(copies[-1].id)
+        for copy in copies:
+            if error is None:
+                _mark_sent(session, copy.id, act.at, accepted_as)
+            else:
+                _record_failure(session, act, copy, error)
+    if not more or (mail.uses_graph and get_pause(session)):  # Another worker may have been throttled.
+        return []
+    return lease_group(session, act, lease_next(session, act, letters=letters))
 
 
 def _record_failure(session: Session, act: Actor, leased: Message, error: Exception) -> None:
@@ -265,31 +284,35 @@ def deliver_due(
         return 0
     mail = mailer.get_mailer()
     mail = replace(mail, branding=cache(mail.branding))  # Read it once per batch.
-    started, attempts, sent = time.monotonic(), 0, 0
+    started, ordinary, sent = time.monotonic(), 0, 0
     with mail.backend.batch() if isinstance(mail.backend, SmtpMailer) else nullcontext() as connection:
-        # Lease one message at a time, so that no lease expires while its message is waiting.
-        due = db.run(lease_first, system_actor(now()), letters=letters)
-        while due is not None:
+        group = db.run(_lease_first_group, system_actor(now()), letters=letters)
+        while group:
             # A server that was saved during this batch must get the emails that saving it queued.
             if isinstance(mail.backend, InboxMailer):
                 mail = replace(mailer.refresh_mailer(), branding=mail.branding)
-            copies = [due]
-            if due.template == COVER_NOTE and IN_FLIGHT_KEY not in due.context:
-                copies = db.run(claim_copies, system_actor(now()), due=due, is_joint=mail.uses_graph)
-            if not copies:
-                break
-            error = _try_send(due, now(), mail, connection or mail.backend, copies)
-            attempts, sent = attempts + 1, sent + (error is None)
-            time_limit = HARD_TIME_LIMIT if attempts < MIN_BATCH_SIZE else SOFT_TIME_LIMIT
-            more = time.monotonic() - started < time_limit and not isinstance(error, OSError)
-            if _is_caused_by_message(error, due, others_sent=sent > 0):
-                error = TemporaryMailError(str(error))
-            due = db.run(
-                _record_outcome,
+            attempts = []
+            for due in group:
+                copies = [due]
+                if due.template == COVER_NOTE and IN_FLIGHT_KEY not in due.context:
+                    copies = db.run(claim_copies, system_actor(now()), due=due, is_joint=mail.uses_graph)
+                if not copies:
+                    return sent
+                error = _try_send(due, now(), mail, connection or mail.backend, copies)
+                ordinary, sent = ordinary + (due.priority != URGENT), sent + (error is None)
+                time_limit = HARD_TIME_LIMIT if ordinary < MIN_BATCH_SIZE else SOFT_TIME_LIMIT
+                more = time.monotonic() - started < time_limit and not isinstance(error, OSError)
+                if _is_caused_by_message(error, due, others_sent=sent > 0):
+                    error = TemporaryMailError(str(error))
+                attempts.append(_Attempt(copies, error))
+                if not more:
+                    break
+            group = db.run(
+                _record_outcomes,
                 system_actor(now()),
-                copies=copies,
+                group=group,
+                attempts=attempts,
                 mail=mail,
-                error=error,
                 more=more,
                 letters=letters,
             )

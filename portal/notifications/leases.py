@@ -25,6 +25,8 @@ from portal.notifications.queue_status import QUEUE_LOCK, Pause, clear_pause, ge
 LEASE: Final = timedelta(minutes=4)
 """Longer than an attempt takes if the server hits a timeout of `SmtpMailer`, even after reconnecting."""
 LETTER_LEASE: Final = LEASE + timedelta(seconds=mailer.LETTER_REPLY_SECONDS)
+MAX_GROUP_SIZE: Final = 50
+"""The most urgent messages under one lease, and so the most that a dying worker can delay or repeat."""
 
 
 def _is_due(at: datetime, letters: bool | None = None) -> sa.ColumnElement[bool]:
@@ -109,6 +111,29 @@ def lease_first(session: Session, act: Actor, *, letters: bool | None = None) ->
     probe = sa.update(Message).where(Message.id == probe_id)
     session.execute(probe.values(paused_since=pause.since, last_error=pause.reason))
     return db.lock_row_readonly(session, Message, probe_id)
+
+
+def lease_group(session: Session, act: Actor, first: Message | None) -> list[Message]:
+    """Return the leased message *first* and, if it is urgent, lease the urgent messages behind it too.
+
+    On SQLite, each transaction queues behind all the web requests that are writing. With one transaction per
+    code, a rush would ask for codes several times faster than they are sent. A pause's probe stays alone.
+    """
+    if first is None or first.priority != URGENT or first.paused_since:
+        return [first] if first else []
+    waiting = sa.select(Message.id).where(_is_due(act.at), Message.priority == URGENT)
+    group = [first]
+    for _ in session.scalars(waiting.limit(MAX_GROUP_SIZE - 1)).all():
+        if (message := lease_next(session, act, letters=False)) is None:
+            break
+        group.append(message)
+    return group
+
+
+def release_lease(session: Session, leased: Message) -> None:
+    """Return a message that was not attempted to the front of the queue, unless its lease was lost."""
+    update = sa.update(Message).filter_by(id=leased.id, state=MessageState.queued, attempts=leased.attempts)
+    session.execute(update.values(attempts=leased.attempts - 1, next_at=leased.created_at, attempted_at=None))
 
 
 def _fail_expired_secrets(session: Session, at: datetime) -> None:

@@ -44,14 +44,14 @@ def add_many(count):
         enqueue_mail(str(number), to=f"m{number}@mizuki.example")
 
 
-def add_code():
+def add_code(key="code"):
     """Enqueue an email with a one-time code."""
     context = {"reader": "Aya", "member": {"en": "Mizuki"}, "minutes": 10}
     db.run(
         outbox.enqueue_message,
         system_actor(AT),
-        key="code",
-        to="code@mizuki.example",
+        key=key,
+        to=f"{key}@mizuki.example",
         language="en",
         template="signoffs/code",
         context=context,
@@ -257,3 +257,28 @@ def test_email_that_is_never_confirmed_does_not_block_others(inbox, database):
     add_many(2)
     assert (deliver_due(AT), deliver_due(after(minutes=1))) == (0, 1)
     assert (status().paused_since, status().queued, status().failed) == (None, 0, 1)
+
+
+def test_waiting_codes_go_first_and_share_their_transactions(monkeypatch):
+    backend, transactions = use_backend(Backend()), []
+    add_many(1)
+    for number in range(25):
+        add_code(f"code{number}")
+    monkeypatch.setattr("portal.notifications.delivery.SOFT_TIME_LIMIT", 0)
+    monkeypatch.setattr("portal.notifications.delivery.HARD_TIME_LIMIT", float("inf"))
+    monkeypatch.setattr("portal.db.transactions._observer", lambda *_: transactions.append(len(backend.sent)))
+    assert deliver_due(AT) == 26
+    assert transactions == [0, 25, 26]
+    assert backend.sent[-1][1]["To"] == "m0@mizuki.example"
+    assert {(row.state.value, row.attempts) for row in list_message_rows()} == {("sent", 1)}
+
+
+@pytest.mark.variation
+def test_outage_releases_the_codes_that_were_leased_but_not_attempted():
+    use_backend(Backend(None, ConnectionRefusedError()))
+    for number in range(4):
+        add_code(f"code{number}")
+    assert deliver_due(AT) == 1
+    assert [row.attempts for row in list_message_rows()] == [1, 0, 0, 0]
+    assert status().paused_since == AT
+    assert deliver_due(after(seconds=1)) == 2
