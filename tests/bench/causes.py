@@ -8,6 +8,10 @@ CAUSES = {
         "and rendered. About an eighth of the time goes to the letters' undelivered emails and unread notices."
     ),
     Goal.sending: "The work is nearly all per company, so ten times is expected, and runs vary by a tenth.",
+    Goal.rush_requests: (
+        "All 200 press the button within a few seconds, and their requests queue for two cores, which the "
+        "browsers share. The wait is for the code page, not for the email."
+    ),
     Goal.short_letter: (
         "typst can use both cores. The portal's profile is flat: measuring and breaking lines, drawing, and "
         "writing the file each take between a quarter and two fifths. zlib and HarfBuzz's subsetter "

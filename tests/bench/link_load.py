@@ -38,19 +38,20 @@ TIMEOUT = 300
 
 
 class Inbox:
-    """The link and the codes that each address has received, and how long each code took."""
+    """The link and the codes that each address has received, and when each code was asked for and came."""
 
     def __init__(self) -> None:
         self.links: dict[str, str] = {}
         self.codes: defaultdict[str, SimpleQueue[str]] = defaultdict(SimpleQueue)
-        self.asked_at: dict[str, float] = {}
-        self.waits: dict[str, float] = {}
+        self.pressed_at: dict[str, float] = {}
+        self.prompted_at: dict[str, float] = {}
+        self.arrived_at: dict[str, float] = {}
 
     def receive(self, data: bytes) -> None:
         message = message_from_bytes(data, policy=policy.default)
         address, text = message["To"].addresses[0].addr_spec, message.get_body(("plain",)).get_content()
         if code := re.search(r"(?m)^\s*(\d{6})\s*$", text):
-            self.waits[address] = time.monotonic() - self.asked_at[address]
+            self.arrived_at[address] = time.monotonic()
             self.codes[address].put(code[1])
         elif link := re.search(r"/sign/[\w-]+", text):
             self.links.setdefault(address, link[0])
@@ -86,8 +87,9 @@ def _sign(url: str, trust: ssl.SSLContext | None, inbox: Inbox, number: int) -> 
     browser = Browser(url, trust, "", seconds=TIMEOUT, address=SimulatedUsers.source_address(number))
     link, codes, key = inbox.links[_get_address(number)], inbox.codes[_get_address(number)], new_id()
     answer = read_defaults(browser.get(link).text) | {"title": "Counsel", "task": "", "key": key}
-    inbox.asked_at[_get_address(number)] = time.monotonic()
+    inbox.pressed_at[_get_address(number)] = time.monotonic()
     fields = hidden_fields(browser.post(link, answer | {"naming": "public"}).text)
+    inbox.prompted_at[_get_address(number)] = time.monotonic()
     receipt = browser.post(f"{link}/code", fields | {"email_code": codes.get(timeout=TIMEOUT)}).location
     assert "Your answer has been recorded." in browser.get(receipt).text
     return key, receipt.removeprefix("/signoffs/")

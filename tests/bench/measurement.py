@@ -47,7 +47,8 @@ class Goal(StrEnum):
     votes = "Sign-offs a second by link and code, PostgreSQL"
     vote_faults = "Sign-offs lost or doubled under that load"
     rush = "200 companies sign at once by link and code"
-    rush_codes = "The wait for a code in that rush, 95th percentile"
+    rush_codes = "In that rush, from the code page to the code, 95th percentile"
+    rush_requests = "In that rush, from “Approve and sign” to the code, 95th percentile"
     memory = "Web worker's resident memory after the crawl"
     private_memory = "Web worker's private memory after the crawl"
 

@@ -22,13 +22,15 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     """Time the rush in new installations."""
     compile_sources(ROOT)
     companies, times = (2, 1) if trial else (200, 3)
-    totals, waits = zip(*(_measure(folder / str(number), companies) for number in range(times)), strict=True)
+    runs = [_measure(folder / str(number), companies) for number in range(times)]
+    totals, from_page, from_press = zip(*runs, strict=True)
     yield Row(Goal.rush, Attempts(totals), 60)
-    yield Row(Goal.rush_codes, Attempts(waits), 5)
+    yield Row(Goal.rush_codes, Attempts(from_page), 5)
+    yield Row(Goal.rush_requests, Attempts(from_press), 5)
 
 
-def _measure(data: Path, companies: int) -> tuple[float, float]:
-    """Return the seconds until the last receipt page, and the 95th percentile of the wait for a code."""
+def _measure(data: Path, companies: int) -> tuple[float, float, float]:
+    """Return the seconds until the last receipt page, and the waits for a code from its page and the press."""
     inbox = link_load.Inbox()
     with (
         mail_server(inbox.receive) as (url, _arrived),
@@ -43,5 +45,11 @@ def _measure(data: Path, companies: int) -> tuple[float, float]:
         started = time.monotonic()
         receipts = set(pool.map(partial(link_load._sign, portal.url, None, inbox), range(companies)))
         seconds = time.monotonic() - started
-    assert len(receipts) == len(inbox.waits) == companies
-    return seconds, quantiles(inbox.waits.values(), n=20, method="inclusive")[-1]
+    assert len(receipts) == len(inbox.arrived_at) == companies
+    return seconds, _compute_wait(inbox, inbox.prompted_at), _compute_wait(inbox, inbox.pressed_at)
+
+
+def _compute_wait(inbox: link_load.Inbox, starts: dict[str, float]) -> float:
+    """Return the 95th percentile of the seconds from an address's start until its code arrived."""
+    waits = [max(0, inbox.arrived_at[address] - start) for address, start in starts.items()]
+    return quantiles(waits, n=20, method="inclusive")[-1]
