@@ -22,8 +22,8 @@ from portal.web.context import current_request_id
 log = logging.getLogger("portal.security")
 
 _LOGGED_STATUSES: Final = frozenset({400, 401, 403, 413, 429})
-_SIGN_IN_BLUEPRINTS: Final = frozenset({"identity", "oidc"})
-"""Blueprints in which a rejected form (409 or 422) counts as a failed sign-in attempt."""
+_SIGN_IN_BLUEPRINT: Final = "identity"
+"""The blueprint in which a rejected form (409 or 422) counts as a failed sign-in attempt."""
 
 
 def _should_log(status: int) -> bool:
@@ -31,8 +31,7 @@ def _should_log(status: int) -> bool:
         return True
     if status == 404:  # The route exists, but the object is missing or hidden from the user.
         return bool(request.view_args) and current_user.is_authenticated
-    blueprint = (request.endpoint or "").partition(".")[0]
-    return status in {409, 422} and request.method == "POST" and blueprint in _SIGN_IN_BLUEPRINTS
+    return status in {409, 422} and request.method == "POST" and request.blueprint == _SIGN_IN_BLUEPRINT
 
 
 def _is_authenticated() -> bool:

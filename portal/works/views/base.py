@@ -36,7 +36,7 @@ bp = Blueprint("works", __name__)
 
 COLUMN_LABELS: dict[str, LazyMessage | str] = {field.value: label for field, label in FIELD_LABELS.items()}
 _LIST_PERMISSIONS = (Permission.works_upload, Permission.works_edit, Permission.works_submit)
-_WORK_FORMS = ("works.new_row", "works.edit_row", "works.mend")
+_WORK_FORM_ENDPOINTS = frozenset({"works.new_row", "works.edit_row", "works.mend"})
 
 
 @bp.before_request
@@ -52,7 +52,7 @@ def reject_campaign_without_works() -> None:
 def _leave_locked_forms() -> None:
     """Offer no form whose result would be refused. A typed work is refused on its form, which keeps it."""
     is_exempt = request.method == "POST" and (
-        request.endpoint in _WORK_FORMS or request.form.get("do") == "discard"
+        request.endpoint in _WORK_FORM_ENDPOINTS or request.form.get("do") == "discard"
     )
     if get_endpoint_access(request.endpoint or "") in _LIST_PERMISSIONS and not is_exempt:
         db.read(require_list_unlocked, current_actor(), (request.view_args or {})["campaign_id"])
