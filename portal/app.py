@@ -16,7 +16,6 @@ from sqlalchemy.exc import OperationalError
 from werkzeug.middleware.proxy_fix import ProxyFix
 from whitenoise import WhiteNoise
 
-import portal.privacy.views  # noqa: F401 - adds its routes to the dashboard's blueprint
 from portal import cli, config, db, hooks
 from portal.api import routes as rest_api
 from portal.api import views as api
@@ -34,11 +33,11 @@ from portal.core.paths import PACKAGE_DIR, STATIC_DIR, TEMPLATES_DIR
 from portal.core.permissions import Permission
 from portal.correspondence import views as correspondence
 from portal.correspondence.text_upgrade import record_hidden_texts
-from portal.dashboard import views as dashboard
 from portal.db.urls import UnsupportedDatabaseError
 from portal.drafting import views as drafting
 from portal.evidence import views as evidence
 from portal.help import views as help_pages
+from portal.home import views as home
 from portal.identity import views as identity
 from portal.letters import views as letters
 from portal.letters.installation import Installation, open_installation
@@ -53,12 +52,16 @@ from portal.ops.monitoring.middleware import RequestLogMiddleware, record_route
 from portal.ops.settings import service as stored_settings
 from portal.ops.settings import views as settings_pages
 from portal.ops.settings.microsoft import views as microsoft
-from portal.ops.status import views as status
+from portal.ops.system import views as system
+from portal.people import views as people
+from portal.privacy import views as privacy
 from portal.rehearsal import views as rehearsal
 from portal.rehearsal.inputs import load_example_association
+from portal.reports import views as reports
 from portal.sending import views as sending
 from portal.signoffs import views as signoffs
 from portal.signoffs.views import company_binding, link_auth, resume
+from portal.status import views as status
 from portal.tasks import views as tasks
 from portal.web import access, keep_or_edit, layout, responses
 from portal.web.cookies import SessionCookie
@@ -91,12 +94,16 @@ FEATURES = (
     letters,
     correspondence,
     sending,
-    dashboard,
+    status,
+    reports,
+    people,
+    home,
+    privacy,
     help_pages,
     api,
     settings_pages,
     microsoft,
-    status,
+    system,
     restore,
     rehearsal,
     rest_api,
@@ -104,8 +111,8 @@ FEATURES = (
 """The modules that provide a blueprint as ``bp``."""
 
 NAVIGATION = [
-    NavigationItem(_l("Letters"), "desk.home", Permission.desk_open, staff=True),
-    NavigationItem(_l("Your letters"), "desk.home", Permission.desk_open, staff=False),
+    NavigationItem(_l("Letters"), "home.index", Permission.desk_open, staff=True),
+    NavigationItem(_l("Your letters"), "home.index", Permission.desk_open, staff=False),
     NavigationItem(_l("Members"), "members.index", Permission.member_read, staff=True),
     NavigationItem(_l("Settings"), "members.settings", Permission.member_read, staff=True),
 ]

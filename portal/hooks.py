@@ -30,9 +30,9 @@ from portal.core.permissions import TWO_FACTOR_ROLES, Permission, Role
 from portal.correspondence import letter_email
 from portal.correspondence.escalation.mandates import list_mandating_members
 from portal.correspondence.visibility import is_delivered
-from portal.dashboard import visibility
 from portal.drafting.readiness.context import CheckResult
 from portal.drafting.wizard.service import list_missing_exhibits
+from portal.home import visibility
 from portal.identity import service as identity
 from portal.identity.login.step_up import can_confirm_by_sso
 from portal.identity.mfa.service import enrolled_factors
@@ -154,7 +154,7 @@ def _get_roles_at_url(
     endpoint, arguments = (request.endpoint, request.view_args) if has_request_context() else (None, None)
     if seat.has_left and not scope.is_open_after_leaving(endpoint or ""):
         return frozenset()
-    if seat.awaits_removal and endpoint in {"desk.search", "desk.suggest"}:  # These read every case.
+    if seat.awaits_removal and endpoint in {"home.search", "home.suggest"}:  # These read every case.
         return frozenset()
     # A session that lacks its second factor keeps the Signer role, which is what makes pages ask for one.
     can_differ = seat.awaits_removal or (Role.signatory in seat.roles and view.is_strong)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from portal.api import jobs as api
 from portal.audit import jobs as audit
 from portal.correspondence import jobs as correspondence
-from portal.dashboard import jobs as dashboard
 from portal.drafting import jobs as drafting
 from portal.identity import jobs as identity
 from portal.jobs.registry import JobRegistry, Lane
@@ -17,6 +16,7 @@ from portal.notifications import jobs as notifications
 from portal.ops import jobs as ops
 from portal.privacy import jobs as privacy
 from portal.signoffs import jobs as signoffs
+from portal.status import jobs as status
 from portal.tasks import jobs as tasks
 from portal.works import jobs as works
 
@@ -54,7 +54,7 @@ def _collect_jobs(installation: Installation) -> JobRegistry:
         **works.get_task_handlers(temp_files),
         **letters.get_task_handlers(installation),
         **correspondence.get_task_handlers(installation),
-        **dashboard.get_task_handlers(temp_files),
+        **status.get_task_handlers(temp_files),
         **api.get_task_handlers(installation),
         **ops.get_task_handlers(installation),
     }

@@ -29,7 +29,7 @@ from portal.api.webhooks import service as webhooks
 from portal.core.errors import Conflict, NotFound, StepUpRequiredError, ValidationError
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
-from portal.dashboard import ical
+from portal.home import ical
 from portal.web.access import public, route
 from portal.web.context import current_actor, override_language
 from portal.web.forms import Form
@@ -193,7 +193,7 @@ def exports() -> ResponseReturnValue:
     task_id = db.run(
         api_exports.request_table_export, current_actor(), table=form.table.data, kind=form.kind.data
     )
-    return redirect(url_for("errands.show", errand_id=task_id), 303)
+    return redirect(url_for("tasks.show", errand_id=task_id), 303)
 
 
 @route(bp, "/calendar", Permission.calendar_subscribe, methods=("GET", "POST"))

@@ -65,7 +65,7 @@ def lock_member_campaigns(session: Session, *, member_ids: tuple[str, ...]) -> N
 def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
     """Transfer the invitations and participation of the duplicate (*twin_id*) to the retained member.
 
-    Called by `portal.dashboard.member_merge` after its checks.
+    Called by `portal.people.member_merge` after its checks.
     """
     for duplicate in _list_participations(session, twin_id):
         retained = session.get(Participation, (duplicate.campaign_id, kept_id))

@@ -1,4 +1,4 @@
-"""Pages for editing and joining campaigns. The progress board is in `portal.dashboard`."""
+"""Pages for editing and joining campaigns. The progress board is in `portal.status`."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ def edit(campaign_id: str) -> ResponseReturnValue:
         with form.catch_errors(ValidationError, inline=False):
             if notice := db.run(_save_settings, current_actor(), campaign_id=campaign_id, form=form):
                 flash_message(notice)
-            return flash_and_redirect(msg("Letter settings saved."), "desk.status", campaign_id=campaign_id)
+            return flash_and_redirect(msg("Letter settings saved."), "status.index", campaign_id=campaign_id)
     page = render_template("campaigns/edit.html", form=form, campaign=campaign, problems=form.problems)
     return page, form.status_code
 
@@ -130,7 +130,7 @@ def show(campaign_id: str) -> ResponseReturnValue:
     act = current_actor()
     campaign = db.read(service.get_campaign, act, campaign_id)
     if act.member_id is None:
-        return redirect(url_for("desk.status", campaign_id=campaign_id), 303)
+        return redirect(url_for("status.index", campaign_id=campaign_id), 303)
     return render_template(
         "campaigns/show.html",
         campaign=campaign,
@@ -194,7 +194,7 @@ def invite(campaign_id: str) -> ResponseReturnValue:
         message = msg_plural(
             "%(n)s member invited to take part.", "%(n)s members invited to take part.", count
         )
-        return flash_and_redirect(message, "desk.status", campaign_id=campaign_id)
+        return flash_and_redirect(message, "status.index", campaign_id=campaign_id)
     page = render_template("campaigns/invite.html", campaign=campaign, form=form, candidates=candidates)
     return page, form.status_code
 
@@ -215,7 +215,7 @@ def answer(campaign_id: str) -> ResponseReturnValue:
         reason=form.reason.data or "",
     )
     message = msg("Your company is taking part.") if join else msg("Your company is not taking part.")
-    return flash_and_redirect(message, "desk.letter", campaign_id=campaign_id)
+    return flash_and_redirect(message, "home.letter", campaign_id=campaign_id)
 
 
 def _to_form_data(campaign: service.CampaignView) -> dict[str, Any]:

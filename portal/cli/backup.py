@@ -62,7 +62,7 @@ def backup(file: Path, keys: Path | None) -> None:
     from portal import db
     from portal.ops.backup.create import create_backup
     from portal.ops.backup.schedule import describe_backup, is_on_data_disk
-    from portal.ops.status.records import Operation, save_record
+    from portal.ops.system.records import Operation, save_record
 
     require_database()
     act = get_command_actor()

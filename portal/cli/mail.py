@@ -20,7 +20,7 @@ def bounces(file: BinaryIO) -> None:
     from portal import db
     from portal.notifications.bounces import process_bounces
     from portal.notifications.dsn import MAX_MAILBOX_BYTES
-    from portal.ops.status.records import Operation, save_record
+    from portal.ops.system.records import Operation, save_record
 
     require_database()
     with exit_on_error():

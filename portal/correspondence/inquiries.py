@@ -119,7 +119,7 @@ def raise_inquiry(
 def reassign_inquiries(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
     """Move the inquiries of the duplicate *twin_id* to *kept_id* in a merge, so that answers still reach it.
 
-    Called by `portal.dashboard.member_merge` after its checks.
+    Called by `portal.people.member_merge` after its checks.
     """
     rows = session.scalars(sa.select(Inquiry).where(Inquiry.member_id == twin_id).order_by(Inquiry.id))
     for row in rows.all():

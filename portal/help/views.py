@@ -21,14 +21,14 @@ def index() -> ResponseReturnValue:
     """Show the instructions for each type of user and the frequently asked questions."""
     text = markdown.load_help_text("help", current_language())
     numbered = [(f"{n}. {section.title}", section) for n, section in enumerate(text.sections, 1)]
-    return render_template("desk/help.html", sections=numbered, guides=_list_guides())
+    return render_template("help/help.html", sections=numbered, guides=_list_guides())
 
 
 @public(bp, "/help/words")
 def words() -> ResponseReturnValue:
     """Show the glossary, sorted for the user's language."""
     return render_template(
-        "desk/words.html", groups=glossary.group_by_heading(glossary.load_glossary(current_language()))
+        "help/words.html", groups=glossary.group_by_heading(glossary.load_glossary(current_language()))
     )
 
 
@@ -42,7 +42,7 @@ def roles() -> ResponseReturnValue:
     parts = [
         (key, title, group, permission_labels.list_role_permissions(group)) for key, title, group in groups
     ]
-    return render_template("desk/roles.html", parts=parts, names=members.ROLE_LABELS)
+    return render_template("help/roles.html", parts=parts, names=members.ROLE_LABELS)
 
 
 def _list_guides() -> list[dict[str, Any]]:

@@ -1,7 +1,7 @@
 """Merge a duplicate member into another: the part that covers the registry, seats and invitations.
 
 Signatures, submissions and log entries stay with the original entry. People, invitations and company
-identifiers move to the surviving entry. Other packages move their own data; `portal.dashboard.member_merge`
+identifiers move to the surviving entry. Other packages move their own data; `portal.people.member_merge`
 is the entry point. Signing authority is not transferable and must be claimed again, as after a seat handover.
 """
 
@@ -281,7 +281,7 @@ def lock_merge_entries(session: Session, *, twin_id: str, kept_id: str) -> None:
 def merge_entry(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
     """Move people, invitations and identifiers to the surviving entry and record the merge.
 
-    Called by `portal.dashboard.member_merge`, which must have checked permissions, locked both entries and
+    Called by `portal.people.member_merge`, which must have checked permissions, locked both entries and
     found nothing that blocks the merge.
     """
     duplicate, survivor = db.lock_row(session, Member, twin_id), db.lock_row(session, Member, kept_id)

@@ -27,9 +27,9 @@ from portal.notifications import outbox
 from portal.ops import mail_sign_in, mailbox
 from portal.ops.backup.schedule import find_last_backup
 from portal.ops.monitoring import checks
-from portal.ops.status import records
-from portal.ops.status.records import Operation, Record
-from portal.ops.status.revocation import apply_revocation
+from portal.ops.system import records
+from portal.ops.system.records import Operation, Record
+from portal.ops.system.revocation import apply_revocation
 
 
 @dataclass(frozen=True)

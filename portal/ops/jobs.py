@@ -17,8 +17,8 @@ from portal.ops.backup.ownership import owns_file_stores
 from portal.ops.settings import mail_check
 from portal.ops.settings.changes import create_default_seal
 from portal.ops.settings.microsoft import service as microsoft
-from portal.ops.status import revocation
-from portal.ops.status import service as status
+from portal.ops.system import revocation
+from portal.ops.system import service as status
 from portal.tasks.service import TaskHandler
 
 

@@ -13,7 +13,7 @@ from portal.letters.installation import Installation
 from portal.notifications import diagnostics
 from portal.notifications.graph.transport import create_graph_mailer
 from portal.notifications.mailer import MailFailure, MailServerError
-from portal.ops.status.records import Operation, Record, get_records, save_record
+from portal.ops.system.records import Operation, Record, get_records, save_record
 
 
 def renew(installation: Installation, act: Actor) -> None:

@@ -21,7 +21,7 @@ from portal.core.i18n.messages import LazyMessage
 from portal.letters.installation import Installation
 from portal.notifications import bounces, imap
 from portal.notifications.mailer import MailFailure, MailServerError
-from portal.ops.status.records import Operation, Record, get_records, save_record
+from portal.ops.system.records import Operation, Record, get_records, save_record
 
 CHECK_INTERVAL: Final = timedelta(minutes=2)
 _TOLERATED_OUTAGE: Final = timedelta(hours=1)

@@ -6,7 +6,7 @@ import json
 import logging
 from functools import cache
 
-from flask import render_template, request, url_for
+from flask import Blueprint, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from wtforms import HiddenField, IntegerField
 from wtforms.validators import InputRequired, NumberRange
@@ -21,7 +21,6 @@ from portal.core.errors import (
 )
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.dashboard.views.base import bp
 from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.members import service as members
 from portal.members.people.signers import find_company_signer, is_company_signer
@@ -33,6 +32,8 @@ from portal.web.forms import Form, StepUpForm
 from portal.web.installation import current_temp_files
 from portal.web.responses import flash_and_redirect, make_download_response
 
+bp = Blueprint("privacy", __name__)
+
 log = logging.getLogger(__name__)
 
 
@@ -43,7 +44,7 @@ def privacy() -> ResponseReturnValue:
     association = db.read(members.find_association, act)
     settings = association.settings if association else {}
     return render_template(
-        "desk/privacy.html",
+        "privacy/privacy.html",
         kinds=retention.RETENTION_RULES,
         association=association,
         periods={
@@ -87,9 +88,9 @@ def periods() -> ResponseReturnValue:
                 choices=new_days,
                 shown=form["shown"].data or "",
             )
-            return flash_and_redirect(msg("Retention periods updated."), "desk.privacy")
+            return flash_and_redirect(msg("Retention periods updated."), "privacy.privacy")
     page = render_template(
-        "desk/periods.html", form=form, kinds=retention.CONFIGURABLE_RULES, problems=form.problems
+        "privacy/periods.html", form=form, kinds=retention.CONFIGURABLE_RULES, problems=form.problems
     )
     return page, 422 if request.method == "POST" else 200
 
@@ -97,7 +98,7 @@ def periods() -> ResponseReturnValue:
 @route(bp, "/account/data", Permission.own_account_use)
 def own() -> ResponseReturnValue:
     """Show the page on which users download their data or request its erasure."""
-    return render_template("desk/own_data.html")
+    return render_template("privacy/own_data.html")
 
 
 @route(bp, "/account/data.json", Permission.own_account_use)
@@ -112,7 +113,9 @@ def own_file() -> ResponseReturnValue:
 def ask_erasure() -> ResponseReturnValue:
     """Ask the association to erase the user's account."""
     db.run(erasure.request_erasure, current_actor())
-    return flash_and_redirect(msg("Erasure request sent. The association will reply by email."), "desk.own")
+    return flash_and_redirect(
+        msg("Erasure request sent. The association will reply by email."), "privacy.own"
+    )
 
 
 class EraseAccountForm(StepUpForm):
@@ -150,7 +153,7 @@ def erase(person_id: str) -> ResponseReturnValue:
     form.shown.data = preview.digest
     form.bind_to(person_id, preview.digest)
     page = render_template(
-        "desk/erase.html",
+        "privacy/erase.html",
         plan=preview,
         successors=[
             (member, db.fetch(find_company_signer, member.id, preview.person.email))
@@ -159,6 +162,6 @@ def erase(person_id: str) -> ResponseReturnValue:
         ],
         form=form,
         problems=form.problems,
-        here=url_for("desk.erase", person_id=person_id),
+        here=url_for("privacy.erase", person_id=person_id),
     )
     return page, form.status_code

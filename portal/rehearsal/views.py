@@ -31,7 +31,7 @@ from portal.web.forms import Form
 from portal.web.installation import current_installation
 from portal.web.local_access import is_demo_available
 
-bp = Blueprint("demo", __name__)
+bp = Blueprint("rehearsal", __name__)
 
 _SIGNED_IN_BY_BUTTON: Final = "demo_sign_in"
 """Key in the session cookie. Users who try the ordinary sign-in get the ordinary identity check too."""

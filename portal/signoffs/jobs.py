@@ -46,14 +46,14 @@ def register_jobs(jobs: JobRegistry) -> None:
     )
     jobs.add_periodic(
         Lane.fast,
-        "signoffs.close",
+        "status.close",
         every=timedelta(seconds=10),
         run=_close_rounds,
         due=lambda act: bool(db.read(closing.list_due_rounds, act)),
     )
     jobs.add_periodic(
         Lane.slow,
-        "signoffs.remind",
+        "status.remind",
         every=timedelta(minutes=10),
         run=lambda act: reminders.send_due_reminders(act) > 0,
         due=lambda act: bool(db.read(reminders.list_rounds_to_remind, act)),

@@ -23,7 +23,7 @@ from portal.web.hooks import get_hooks
 from portal.web.installation import current_temp_files
 from portal.web.responses import flash_and_redirect
 
-bp = Blueprint("errands", __name__)
+bp = Blueprint("tasks", __name__)
 
 STATE_LABELS: Mapping[TaskState, tuple[LazyMessage, str]] = {
     TaskState.waiting: (msg("Queued"), "wait"),
@@ -56,7 +56,7 @@ def counts(errand: TaskView) -> LazyMessage | None:
 def index() -> ResponseReturnValue:
     """List the user's recent tasks."""
     return render_template(
-        "errands/index.html", tasks=db.read(service.list_own_tasks, current_actor()), states=STATE_LABELS
+        "tasks/index.html", tasks=db.read(service.list_own_tasks, current_actor()), states=STATE_LABELS
     )
 
 
@@ -66,7 +66,7 @@ def show(errand_id: str) -> ResponseReturnValue:
     act = current_actor()
     task = db.read(service.get_task, act, errand_id=errand_id)
     return render_template(
-        "errands/show.html",
+        "tasks/show.html",
         task=task,
         states=STATE_LABELS,
         now=act.at,

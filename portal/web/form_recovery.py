@@ -197,7 +197,7 @@ def get_return_path() -> str:
     for path in (request.full_path.rstrip("?"), get_referrer_path()):
         if validate_local_path(path) and path is not None and _accepts_get(path):
             return path
-    return url_for("desk.home")
+    return url_for("home.index")
 
 
 def get_referrer_path() -> str | None:

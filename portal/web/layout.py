@@ -42,7 +42,7 @@ from portal.web.parameters import add_query, validate_local_path
 
 __all__ = ["CALENDAR_CHOICES", "LANGUAGE_NAMES", "NAVIGATION", "NavigationItem", "finalize", "init"]
 
-bp = Blueprint("shell", __name__)
+bp = Blueprint("layout", __name__)
 
 
 LANGUAGE_NAMES: Mapping[str, str] = {tag: get_native_language_name(tag) for tag in LANGUAGES}
@@ -72,17 +72,16 @@ _SECTIONS: tuple[tuple[str | None, tuple[str, ...]], ...] = (
     ("members.settings", (
         "members.association", "members.edit_association", "members.new_association_provider",
         "members.invite_staff", "members.assurance", "members.officer", "members.reminder_settings",
-        "members.settings", "members.signing_rules", "letters.head", "desk.periods",
-        "notifications.", "api.", "settings.", "status.",
+        "members.settings", "members.signing_rules", "letters.head", "privacy.periods",
+        "notifications.", "api.", "settings.", "system.",
         "drafting.clause", "drafting.decide_clause", "drafting.edit_clause", "drafting.new_clause",
     )),
     ("members.index", (
-        "members.", "desk.merge", "desk.erase",
-        "desk.add_person", "desk.correct_person", "desk.remove_person", "desk.choose_signer",
+        "members.", "people.", "privacy.erase",
     )),
-    ("desk.home", (
+    ("home.index", (
         "campaigns.", "drafting.", "works.", "evidence.", "correspondence.", "signoffs.", "sending.",
-        "letters.", "desk.status", "desk.figures",
+        "letters.", "status.", "reports.",
     )),
 )  # fmt: skip
 """Navigation links and the endpoint prefixes of their pages. The first match applies."""
@@ -93,7 +92,7 @@ _SECTIONS: tuple[tuple[str | None, tuple[str, ...]], ...] = (
 def switch() -> ResponseReturnValue:
     """Switch the language. The choice is saved in the user's account, or in the session if anonymous."""
     _save_language(request.form.get("language", ""))
-    return redirect(validate_local_path(request.form.get("next")) or url_for("desk.home"), 303)
+    return redirect(validate_local_path(request.form.get("next")) or url_for("home.index"), 303)
 
 
 @contextmanager

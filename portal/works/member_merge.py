@@ -81,7 +81,7 @@ def plan_works_merge(session: Session, act: Actor, *, twin_id: str, kept_id: str
 
 
 def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
-    """Transfer the lists to the surviving entry, for `portal.dashboard.member_merge`.
+    """Transfer the lists to the surviving entry, for `portal.people.member_merge`.
 
     If that entry already has a list for the campaign, add only the works that it lacks.
     """

@@ -19,7 +19,6 @@ from portal.correspondence import service as correspondence
 from portal.correspondence.escalation.case_file import enqueue_case_file
 from portal.correspondence.inquiries import list_campaign_inquiries
 from portal.correspondence.models import Inquiry
-from portal.dashboard.exports import request_campaign_export
 from portal.drafting.discussion import comments
 from portal.drafting.visibility import Audience
 from portal.evidence import service as evidence
@@ -33,6 +32,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.corrections.objections import object_to_amendments
 from portal.signoffs.requests.officer_companies import find_own_member_ids
 from portal.signoffs.requests.service import request_signatures
+from portal.status.exports import request_campaign_export
 from portal.tasks import service as tasks
 from portal.works import service as works
 from portal.works.service import WorkListing, WorkRow

@@ -90,7 +90,7 @@ def test_post_without_csrf_token_is_rejected_on_every_page_route(app: Flask, per
             if method in (rule.methods or ()) and rule.endpoint not in CSRF_EXEMPT:
                 path = re.sub(r"<[^>]+>", "0" * 32, re.sub(r"<int:[^>]+>", "1", rule.rule))
                 response = client.open(path, method=method, data={})
-                expected = 404 if rule.endpoint == "restore.upload" else 400  # Its link is checked first.
+                expected = 404 if rule.endpoint == "backup.upload" else 400  # Its link is checked first.
                 assert response.status_code == expected, f"{path} → {response.status_code}"
 
 

@@ -7,11 +7,11 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns.secrets import SecretSearch
-from portal.dashboard import member_merge
 from portal.evidence.offers import accept_offer, offer_evidence
 from portal.letters import service as letters
 from portal.letters.supplements import withdraw_name
 from portal.members.models import Member
+from portal.people import member_merge
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.works.lists.service import delete_row, get_works_list, reopen_list
 from tests.identity.pages import small_app

@@ -35,7 +35,7 @@ FORBIDDEN = re.compile(
 """An exhibit has a "Related work" (対象著作物) in any campaign."""
 RANDOM_TOKEN = re.compile(r"[A-Za-z0-9+/]{42,}=*|[A-Za-z0-9_-]{22,}")
 """A hash, signature or link's secret, which can spell a short word by chance."""
-CAMPAIGN_PAGES = ("campaigns.", "desk.status", "desk.export", "desk.figures", "desk.who_signed", "signoffs.", "letters.", "correspondence.", "evidence.", "works.")  # fmt: skip
+CAMPAIGN_PAGES = ("campaigns.", "status.index", "status.export", "reports.index", "status.who_signed", "signoffs.", "letters.", "correspondence.", "evidence.", "works.")  # fmt: skip
 
 
 def read_text(name: str, data: bytes) -> str:

@@ -25,7 +25,6 @@ from portal.correspondence.escalation.complaint import quote_complaint
 from portal.correspondence.escalation.follow_up import build_follow_up_letter
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
 from portal.correspondence.letter_email import LetterEmail, send_letter
-from portal.dashboard.status_page import get_round_status_page
 from portal.drafting.docx.writer import DocxMetadata, write_docx
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.text.blocks import build_sections
@@ -39,6 +38,7 @@ from portal.rehearsal.example_letters import load_example_brief
 from portal.signoffs import service as signoffs
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
+from portal.status.page import get_round_status_page
 from portal.worker import make_worker
 from tests.application.small_app import client_of
 from tests.conftest import make_actor

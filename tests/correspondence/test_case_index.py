@@ -9,8 +9,8 @@ import pytest
 from portal import db
 from portal.core.i18n.dates import DateStyle
 from portal.correspondence.escalation.case_index import choose_path, get_exhibit_path, write_exhibit_list
-from portal.dashboard import exports
 from portal.evidence import service as evidence
+from portal.status import exports
 
 
 @pytest.mark.parametrize(

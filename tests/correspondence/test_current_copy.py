@@ -13,7 +13,6 @@ from portal import db
 from portal.core.actor import RequestGrant
 from portal.core.errors import NotFound
 from portal.core.ids import new_id
-from portal.dashboard import member_merge
 from portal.drafting.models import Letter
 from portal.letters import current_copy, supplements
 from portal.letters import service as letters
@@ -23,6 +22,7 @@ from portal.letters.record.schema import COPY_MARKER
 from portal.members.models import Association
 from portal.notifications.content.rendering import render_message
 from portal.notifications.mailer import get_mailer
+from portal.people import member_merge
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.queries import get_roll

@@ -157,7 +157,7 @@ def test_case_file_contains_letters_responses_and_their_digests(app_and_letter):
         campaign_id=issued.scenario.campaign_id,
     )
     worker.drain(datetime.now(UTC))
-    url = app.url_map.bind("localhost").build("errands.file", {"errand_id": task_id})
+    url = app.url_map.bind("localhost").build("tasks.file", {"errand_id": task_id})
     contents = unpacked(client_of(app, staff).get(url))
     sums = dict(reversed(line.split("  ")) for line in contents.pop("SHA256SUMS").decode().splitlines())
     assert sums == {path: sha256(data).hexdigest() for path, data in contents.items()}

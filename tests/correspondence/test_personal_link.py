@@ -14,8 +14,8 @@ from portal.core.permissions import Role
 from portal.correspondence import service
 from portal.correspondence.escalation import mandates
 from portal.correspondence.signatories import list_signatory_members
-from portal.dashboard import member_merge
 from portal.evidence import offers
+from portal.people import member_merge
 from portal.privacy.data_export import export_personal_data
 from portal.signoffs.requests import mailbox
 from portal.signoffs.requests import service as requests

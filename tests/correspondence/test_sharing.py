@@ -359,7 +359,7 @@ def test_rejected_reason_stays_in_its_form(tmp_path, database, make_scenario):
             (f"/comments/{comment.id}/moderate", "reason"),
             (f"/proposals/{proposal.id}/moderate", "reason"),
             (f"/proposals/{proposal.id}/decline", "reason"),
-            (app.url_map.bind("").build("signoffs.answer", ids), "answer"),
+            (app.url_map.bind("").build("status.answer", ids), "answer"),
             (f"/rounds/{view.id}/cancel", "reason"),
         ):
             page = staff.post(path, data={field: text, "audience": "participants"}).text

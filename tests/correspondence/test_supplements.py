@@ -6,8 +6,6 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.errors import Conflict, ValidationError
-from portal.dashboard import member_merge
-from portal.dashboard.progress import get_campaign_status
 from portal.drafting import corrections, working_copy
 from portal.drafting.models import Letter
 from portal.drafting.service import load_letter
@@ -16,7 +14,9 @@ from portal.letters import supplements
 from portal.letters.issuance import service as issuance
 from portal.letters.register import queries
 from portal.letters.verification import service as verification
+from portal.people import member_merge
 from portal.signoffs import service as signoffs
+from portal.status.progress import get_campaign_status
 from tests.application.rows import insert
 from tests.application.small_app import client_of, submit
 from tests.correspondence.issued_letter import IssuedLetterFixture

@@ -14,7 +14,6 @@ from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.permissions import Role
-from portal.dashboard import member_merge
 from portal.drafting.composition.brief import Publication
 from portal.evidence import offers, service
 from portal.evidence.forms import build_offer_form
@@ -28,6 +27,7 @@ from portal.letters.register.public_text import list_mentioned_ids
 from portal.letters.supplements import start_supplement
 from portal.members.service import add_seat, list_person_seats
 from portal.ops.backup.file_refs import list_required_digests
+from portal.people import member_merge
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.confirmation import UNSEEN, ConfirmationRequiredError, submit_answer
 from portal.signoffs.disclosure.notices import list_unconsented_mentions

@@ -32,7 +32,7 @@ SEPARATELY_COMMITTED = {
 }
 """Tables that are written in a separate transaction, with the reason."""
 LEFT_TO_THE_WORKER = {
-    "letters.countersign_and_issue": {"letter_edition", "message"},
+    "status.countersign_and_issue": {"letter_edition", "message"},
 }
 """Tables that a form writes in a later transaction. If that fails, a job from the first one writes them."""
 MAX_STATEMENTS = 2_000

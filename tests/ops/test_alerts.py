@@ -16,7 +16,7 @@ from portal.jobs.registry import JobRegistry, Lane
 from portal.members import service as members
 from portal.ops import alerts, jobs
 from portal.ops.monitoring import checks
-from portal.ops.status.records import Operation, save_record
+from portal.ops.system.records import Operation, save_record
 from tests.identity.pages import small_app
 from tests.ops.backup.conftest import stamp_head_revision
 from tests.support.queued_mail import list_mail

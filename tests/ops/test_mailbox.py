@@ -15,7 +15,7 @@ from portal.core.i18n.messages import msg
 from portal.notifications import imap
 from portal.notifications.smtp.oauth import OAuthClient
 from portal.ops import alerts, mailbox
-from portal.ops.status.records import get_records
+from portal.ops.system.records import get_records
 from portal.worker import make_worker
 from tests.notifications.conftest import relay
 from tests.ops.settings.test_views import ACCOUNT, browser, get_current, open_portal

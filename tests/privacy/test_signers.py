@@ -9,10 +9,10 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.errors import NotFound, StepUpRequiredError
 from portal.core.permissions import Role
-from portal.dashboard.signers import list_signers
 from portal.db import Base
 from portal.identity import service as identity
 from portal.members.models import Seat
+from portal.people.signers import list_signers
 from portal.privacy import data_export, erasure
 from portal.sending import service as sending
 from portal.sending.signers import Signer

@@ -8,7 +8,7 @@ import pytest
 from portal import db
 from portal.core.errors import Forbidden, StepUpRequiredError
 from portal.core.permissions import Role
-from portal.dashboard.search import search_all
+from portal.home.search import search_all
 from portal.identity import service as identity
 from portal.members.models import Seat
 from portal.privacy.data_export import export_for_person

@@ -12,11 +12,11 @@ from portal.api.v1 import members as api
 from portal.campaigns import service as campaigns
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.core.permissions import Permission, Role
-from portal.dashboard import member_merge
 from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
 from portal.members.registry.membership import is_former_member, list_former_ids, set_has_left
 from portal.members.registry.supporters import create_supporters
+from portal.people import member_merge
 from portal.sending import drafts
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.recipients import list_round_recipients

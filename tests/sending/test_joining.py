@@ -9,7 +9,6 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.dashboard.people.listing import list_people
 from portal.drafting.imports.reader import import_text
 from portal.letters.issuance import service as issuance
 from portal.members import service as members
@@ -19,6 +18,7 @@ from portal.members.invitations.overview import JoinState, get_join_statuses
 from portal.members.invitations.reminders import send_due_invitation_reminders
 from portal.members.models import Invitation
 from portal.notifications.models import Message
+from portal.people.listing import list_people
 from portal.sending import drafts
 from portal.sending import service as sending
 from portal.signoffs import service as signoffs

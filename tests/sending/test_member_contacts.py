@@ -9,11 +9,11 @@ import pytest
 from portal import db
 from portal.api.v1.members import MemberEntry
 from portal.core.permissions import Role
-from portal.dashboard import member_merge
-from portal.dashboard.signers import list_signers
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.members.people.signers import is_company_signer
+from portal.people import member_merge
+from portal.people.signers import list_signers
 from portal.privacy import data_export, erasure
 from portal.sending import service as sending
 from portal.sending.signers import Signer

@@ -8,11 +8,11 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.dashboard import member_merge
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
 from portal.members.people.signers import get_company_signers
 from portal.members.privacy import erase_person
+from portal.people import member_merge
 from portal.rehearsal.scenario import publish_working_copy
 from portal.sending import service as sending
 from portal.sending.copies import copy_with_settings

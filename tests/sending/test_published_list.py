@@ -26,8 +26,8 @@ from portal.works.published_lists import service
 from portal.works.published_lists.result_pages import ResultIndex
 from portal.works.published_lists.service import list_results
 from tests.application.small_app import client_of, submit
-from tests.dashboard.test_stats import record_statements
 from tests.identity.pages import small_app
+from tests.reports.test_stats import record_statements
 from tests.sending.test_link_holders import JANE, LINES, YUI, Holder, read_emails
 from tests.support.scenarios.office import LETTER, create_office
 

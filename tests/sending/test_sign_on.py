@@ -14,8 +14,8 @@ from portal import db
 from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.core.actor import system_actor
 from portal.core.errors import NotFound, StaleDataError
-from portal.dashboard.signers import list_signers
 from portal.identity import rate_limits
+from portal.people.signers import list_signers
 from portal.privacy import erasure
 from portal.privacy.purge import has_expired_data, purge_expired_data
 from portal.sending.sign_on import requests, review

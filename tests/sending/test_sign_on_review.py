@@ -19,14 +19,13 @@ from portal.core.i18n.dates import DateStyle
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.correspondence.escalation import documents, press
-from portal.dashboard import exports
-from portal.dashboard.signers import list_signers
 from portal.letters import service as letters
 from portal.letters.issuance.service import preview_issue
 from portal.letters.preflight.service import check_round
 from portal.letters.preflight.supporters import check_resending
 from portal.members import service as members
 from portal.members.registry.logos import describe_image
+from portal.people.signers import list_signers
 from portal.privacy import erasure
 from portal.rehearsal import scenario
 from portal.sending.drafts import suggest_signers
@@ -39,6 +38,7 @@ from portal.signoffs.requests.privacy import erase_signer
 from portal.signoffs.schedule.entries import list_entries
 from portal.signoffs.sign_on.lifecycle import purge_requests
 from portal.signoffs.voiding.service import void_approval
+from portal.status import exports
 from tests.sending.link_visitor import read_mail
 from tests.signoffs.requests.helpers import configure
 from tests.support.scenarios.images import make_image

@@ -7,10 +7,10 @@ import pytest
 
 from portal import db
 from portal.api.v1 import members as api
-from portal.dashboard.people.listing import list_people
 from portal.members import service as members
 from portal.members.people.colleagues import get_person_entry_id, list_colleagues
 from portal.members.people.signers import find_company_signer
+from portal.people.listing import list_people
 from portal.sending import service as sending
 from portal.signoffs.requests import service as requests
 from tests.sending.link_visitor import Visitor, find_last, letter, read_mail, revise

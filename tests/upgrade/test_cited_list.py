@@ -11,7 +11,7 @@ from portal.ops.backup.archive import open_backup_archive
 from portal.ops.backup.create import create_backup
 from portal.ops.backup.schedule import run_scheduled_backup
 from portal.ops.monitoring.checks import Level, check_backups
-from portal.ops.status.records import Operation, save_record
+from portal.ops.system.records import Operation, save_record
 
 pytestmark = pytest.mark.parametrize("baseline", ["0b8a28bf"], indirect=True)
 

@@ -36,7 +36,7 @@ WITHOUT_REDIRECT = {
     "correspondence.email_signatories": "preview; sending redirects",
     "drafting.paste": "converts text",
     "drafting.upload_image": "stores a file under its digest",
-    "errands.seen": "sets a flag",
+    "tasks.seen": "sets a flag",
     "evidence.notice": "download",
     "members.import": "preview; the import itself redirects",
     "members.invite_contacts": "preview at Strict; inviting redirects",
@@ -155,4 +155,4 @@ def test_every_creating_form_has_duplicate_submission_guard(app):
         signed_in = {row[0] for row in posts if get_endpoint_access(row[0]) != PUBLIC}
     assert {row[0] for row in guarded if any(cell[0] == "2" for cell in row[4:])} == WITHOUT_REDIRECT.keys()
     exempt = {name for name in signed_in - {row[0] for row in guarded} if not name.startswith("identity.")}
-    assert exempt == {"members.seats", "desk.ask_erasure", "signoffs.sign"}
+    assert exempt == {"members.seats", "privacy.ask_erasure", "signoffs.sign"}

@@ -134,7 +134,7 @@ def send(issue_id: str) -> ResponseReturnValue:
         if installation.settings.lacks_mail_server
         else msg("The email will appear in the test inbox.")
     )
-    return flash_and_redirect(message, "signoffs.show", round_id=draft.issue.round_id)
+    return flash_and_redirect(message, "status.show", round_id=draft.issue.round_id)
 
 
 def _label_file(file: EditionFile) -> str:
@@ -205,7 +205,7 @@ def _save_delivery(issue: IssueView, form: forms.DeliveryForm) -> ResponseReturn
     )
     saved = db.run(service.record_delivery, current_actor(), issue_id=issue.id, sent=sent)
     return ask_if_hidden(
-        saved, flash_and_redirect(msg("Dispatch recorded."), "signoffs.show", round_id=issue.round_id)
+        saved, flash_and_redirect(msg("Dispatch recorded."), "status.show", round_id=issue.round_id)
     )
 
 

@@ -105,7 +105,7 @@ def follow_up(issue_id: str) -> ResponseReturnValue:
     issue = db.read(service.get_correspondence_issue, act, issue_id=issue_id)
     if db.fetch(escalation.has_follow_up_in_progress, issue):
         return flash_and_redirect(
-            escalation.IN_PROGRESS_MESSAGE, "desk.status", campaign_id=issue.campaign_id
+            escalation.IN_PROGRESS_MESSAGE, "status.index", campaign_id=issue.campaign_id
         )
     result = submit_form(
         form,
@@ -132,7 +132,7 @@ def follow_up(issue_id: str) -> ResponseReturnValue:
 def case_file(campaign_id: str) -> ResponseReturnValue:
     """Enqueue the export of the litigation case file."""
     task_id = db.run(escalation_case_file.enqueue_case_file, current_actor(), campaign_id=campaign_id)
-    return redirect(url_for("errands.show", errand_id=task_id), 303)
+    return redirect(url_for("tasks.show", errand_id=task_id), 303)
 
 
 @bp.app_template_global("link_opens_case")

@@ -53,7 +53,7 @@ def email_signatories(campaign_id: str) -> ResponseReturnValue:
             if request.form.get("send") == digest:
                 count = db.run(signatory_email.send_message, act, campaign_id=campaign_id, message=message)
                 confirmation = describe_sending(signatory_email.describe_count(count))
-                return flash_and_redirect(confirmation, "desk.status", campaign_id=campaign_id)
+                return flash_and_redirect(confirmation, "status.index", campaign_id=campaign_id)
     mailing = db.read(signatory_email.preview_message, act, campaign_id=campaign_id, message=message)
     mail, previews = mailer.refresh_mailer(), {}
     for email in mailing.emails if mailing.context["texts"] else ():

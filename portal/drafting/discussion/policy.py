@@ -315,7 +315,7 @@ def moderate_contribution(
 
 
 def count_member_contributions(session: Session, member_id: str) -> int:
-    """Count a member's comments and proposals, for `portal.dashboard.member_merge`."""
+    """Count a member's comments and proposals, for `portal.people.member_merge`."""
     return sum(
         session.scalar(sa.select(sa.func.count()).where(model.member_id == member_id)) or 0
         for model in (Comment, Proposal)
@@ -323,7 +323,7 @@ def count_member_contributions(session: Session, member_id: str) -> int:
 
 
 def reassign_contributions(session: Session, _act: Actor, *, twin_id: str, kept_id: str) -> None:
-    """Reassign the contributions of *twin_id* to *kept_id*, for `portal.dashboard.member_merge`."""
+    """Reassign the contributions of *twin_id* to *kept_id*, for `portal.people.member_merge`."""
     for model in (Comment, Proposal):
         session.execute(sa.update(model).where(model.member_id == twin_id).values(member_id=kept_id))
 

@@ -211,7 +211,7 @@ def _reports_inseparable_parts(
 def _redirect_back(message: LazyMessage) -> ResponseReturnValue:
     """Flash *message* and redirect to the originating page, preserving its filters."""
     flash_message(message)
-    return redirect(validate_local_path(request.form.get("back")) or url_for("desk.home"), 303)
+    return redirect(validate_local_path(request.form.get("back")) or url_for("home.index"), 303)
 
 
 @route(bp, "/comments/<comment_id>/answer", Permission.comment_write, methods=("POST",))

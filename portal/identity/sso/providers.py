@@ -281,7 +281,7 @@ def list_member_providers(session: Session, member_id: str) -> tuple[ProviderVie
 def move_providers(session: Session, act: Actor, *, member_id: str, into_id: str) -> None:
     """Move a member's providers to the member it is merged into, and revoke their sessions.
 
-    Called by `portal.dashboard.member_merge` after its checks.
+    Called by `portal.people.member_merge` after its checks.
     """
     for view in list_member_providers(session, member_id):
         row = db.lock_row(session, OidcProvider, view.id)

@@ -107,7 +107,7 @@ def finish_sign_in(entered: identity.SessionGrant, form: Any) -> ResponseReturnV
     start_browser_session(entered)
     if saved_form := load_saved_form(form.kept.data):
         return render_resubmit_page(saved_form, entered)
-    target = validate_local_path(form.next.data) or url_for("desk.home")
+    target = validate_local_path(form.next.data) or url_for("home.index")
     view = db.fetch(identity.load_session, entered.token, datetime.now(UTC))
     if view is not None and any(factor.kind is FactorKind.recovery for factor in view.factors):
         target = url_for("identity.second_factor", next=target)
@@ -118,7 +118,7 @@ def finish_sign_in(entered: identity.SessionGrant, form: Any) -> ResponseReturnV
 def sign_in() -> ResponseReturnValue:
     """Sign in with an email address and password, then prompt for a second factor if there is one."""
     if current_user.is_authenticated and request.method == "GET":
-        return redirect(validate_local_path(request.args.get("next")) or url_for("desk.home"), 303)
+        return redirect(validate_local_path(request.args.get("next")) or url_for("home.index"), 303)
     form = SignInForm(next=request.args.get("next", ""))
     failure = None
     if form.validate_on_submit():
@@ -355,5 +355,5 @@ def sign_out() -> ResponseReturnValue:
     if page_language:
         session["language"] = page_language  # Keep the user's language for the sign-in page.
     return flash_and_redirect(
-        msg("You have signed out."), "desk.home" if is_demo_available() else "identity.sign_in"
+        msg("You have signed out."), "home.index" if is_demo_available() else "identity.sign_in"
     )

@@ -99,7 +99,7 @@ def _continue_after_factor(form: Any, token: str) -> ResponseReturnValue:
         return render_resubmit_page(
             saved_form, identity.SessionGrant(token, user.session_id, user.person_id, user.language)
         )
-    return redirect(validate_local_path(form.next.data) or url_for("desk.home"), 303)
+    return redirect(validate_local_path(form.next.data) or url_for("home.index"), 303)
 
 
 # --- Providing a second factor ---

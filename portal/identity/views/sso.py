@@ -119,7 +119,7 @@ def oidc_start(provider_id: str) -> ResponseReturnValue:
             if get_signed_in_user().needs_second_factor:
                 return redirect(url_for("identity.second_factor", next=_get_form_path(provider_id)), 303)
             return render_saved_form(saved, is_confirmed=True)
-        return redirect(next_page or url_for("desk.home"), 303)
+        return redirect(next_page or url_for("home.index"), 303)
     if _is_head():
         return redirect(
             identity.get_authorization_endpoint(
@@ -196,8 +196,8 @@ def oidc_callback(provider_id: str) -> ResponseReturnValue:
         message = msg("You have signed in again. Close this tab and continue in the previous one.")
         return flash_and_redirect(message, "identity.account")  # Setup would show other recovery codes.
     if result.accepted:
-        return flash_and_redirect(msg("Invitation accepted."), "desk.home")
-    return redirect(url_for("desk.home"), 303)
+        return flash_and_redirect(msg("Invitation accepted."), "home.index")
+    return redirect(url_for("home.index"), 303)
 
 
 def _is_head() -> bool:

@@ -145,7 +145,7 @@ def signature() -> ResponseReturnValue:
         with form.catch_errors(ValidationError, inline=False):
             message = _save_signature(act, form, request.form.get("method", ""))
             if round_id:
-                return flash_and_redirect(message, "signoffs.show", round_id=round_id)
+                return flash_and_redirect(message, "status.show", round_id=round_id)
             return flash_and_redirect(message, "letters.signature")
     current = db.read(signatures.find_own_signature, act)
     if not form.name.raw_data:

@@ -110,7 +110,7 @@ def draft(round_id: str, edition: str) -> ResponseReturnValue:
     act = current_actor()
     if request.method == "POST":
         task_id = db.run(preview.enqueue_draft, act, round_id=round_id, edition=edition)
-        return redirect(url_for("errands.show", errand_id=task_id), 303)
+        return redirect(url_for("tasks.show", errand_id=task_id), 303)
     works = db.read(preview.count_listed_works, act, round_id=round_id)
     if works > preview.MAX_INLINE_WORKS:
         return render_template("letters/draft.html", round_id=round_id, edition=edition, works=works)
@@ -253,7 +253,7 @@ def publish(issue_id: str) -> ResponseReturnValue:
         form = WithdrawForm(formdata=None).bind_to(issue_id)
         return _render_issue_page(issue_id, form, error=error.sentence), error.status
     message = msg("%(reference)s has been published.", reference=issue.reference)
-    return flash_and_redirect(message, "signoffs.show", round_id=issue.round_id)
+    return flash_and_redirect(message, "status.show", round_id=issue.round_id)
 
 
 @route(bp, "/issues/<issue_id>/withdraw", Permission.letter_withdraw, methods=("POST",))
@@ -390,7 +390,7 @@ def certificate(issue_id: str) -> ResponseReturnValue:
 def make_bundle(issue_id: str) -> ResponseReturnValue:
     """Enqueue a ZIP bundle of the letter's files that the user may read."""
     task_id = db.run(bundle_tasks.enqueue_bundle, current_actor(), issue_id=issue_id)
-    return redirect(url_for("errands.show", errand_id=task_id), 303)
+    return redirect(url_for("tasks.show", errand_id=task_id), 303)
 
 
 # --- Public verification ---

@@ -50,7 +50,7 @@ def invitation(token: str) -> ResponseReturnValue:
     if request.method == "POST" and offer.state == "accepted" and not offer.roles:  # A double click on Join.
         return redirect(url_for("members.invitation", token=token, joined=1), 303)
     if request.method != "POST" and _is_used(act, offer) and "joined" not in request.args:
-        target = validate_local_path(request.args.get("next")) or url_for("desk.home", sign_in=1)
+        target = validate_local_path(request.args.get("next")) or url_for("home.index", sign_in=1)
         return hide_url_from_referrer(redirect(target, 303))
     if request.method == "POST":
         with submitted.catch_errors(ValidationError, Conflict, RateLimitExceeded):
@@ -171,7 +171,7 @@ def _accept(act: Actor, token: str, form: AcceptInvitationForm) -> ResponseRetur
             switch_seat(accepted.seat_id)
         # The seat was created, but this SSO session is limited to another company.
         except Forbidden as error:
-            return flash_and_redirect(error.sentence, "desk.home")
+            return flash_and_redirect(error.sentence, "home.index")
     if target := validate_local_path(request.args.get("next")):
         return redirect(target, 303)
-    return flash_and_redirect(msg("Invitation accepted."), "desk.home")
+    return flash_and_redirect(msg("Invitation accepted."), "home.index")

@@ -19,7 +19,7 @@ bp = Blueprint("members", __name__)
 
 def get_seats_endpoint(member_id: str | None) -> tuple[str, dict[str, Any]]:
     """Return the endpoint and URL values of the page that lists a member's or the association's seats."""
-    return ("members.show", {"member_id": member_id}) if member_id else ("members.association", {})
+    return ("people.show", {"member_id": member_id}) if member_id else ("members.association", {})
 
 
 def redirect_to_seats(message: LazyMessage, member_id: str | None) -> ResponseReturnValue:

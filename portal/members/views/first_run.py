@@ -30,9 +30,9 @@ def setup(token: str) -> ResponseReturnValue:
         with form.catch_errors(ValidationError, Conflict):
             answers = form.to_answers(settings.timezone)
             login.start_browser_session(db.run(members.complete_setup, act, token=token, answers=answers))
-            return redirect(url_for("identity.second_factor", next=url_for("desk.home")), 303)
+            return redirect(url_for("identity.second_factor", next=url_for("home.index")), 303)
     page = render_template(
-        "settings/setup.html",
+        "members/setup.html",
         form=form,
         problems=form.problems,
         token=token,

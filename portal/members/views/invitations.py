@@ -99,7 +99,7 @@ def address(invitation_id: str) -> ResponseReturnValue:
     act = current_actor()
     invitation = db.read(members.get_invitation, act, invitation_id=invitation_id)[0]
     if request.method == "GET" and invitation.for_contact and act.may(Permission.member_edit):
-        return redirect(url_for("desk.correct_person", member_id=invitation.member_id), 303)
+        return redirect(url_for("people.correct_person", member_id=invitation.member_id), 303)
     form = InvitationEmailForm(email=invitation.email, name=invitation.name).bind_to(
         members.ADDRESS_CORRECTION_BINDING, invitation_id
     )

@@ -37,7 +37,7 @@ def new() -> ResponseReturnValue:
         try:
             if not namesakes:
                 view = db.run(members.create_member, current_actor(), row=form.row)
-                return flash_and_redirect(msg("Member added."), "members.show", member_id=view.id)
+                return flash_and_redirect(msg("Member added."), "people.show", member_id=view.id)
         except (ValidationError, Conflict) as error:
             problems, duplicate = collect_form_errors(form, error), getattr(error, "member_id", None)
     page = render_template(
@@ -86,7 +86,7 @@ def edit(member_id: str) -> ResponseReturnValue:
         except (ValidationError, Conflict) as error:
             problems, duplicate = collect_form_errors(form, error), getattr(error, "member_id", None)
         else:
-            return flash_and_redirect(msg("Member updated."), "members.show", member_id=member_id)
+            return flash_and_redirect(msg("Member updated."), "people.show", member_id=member_id)
     page = render_template(
         "members/edit.html", form=form, member=view, problems=problems, duplicate=duplicate
     )

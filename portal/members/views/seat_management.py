@@ -124,7 +124,7 @@ def seats() -> ResponseReturnValue:
     form = ChooseSeatForm(next=request.args.get("next", ""))
     if form.validate_on_submit():
         switch_seat(form.seat.data)
-        return redirect(validate_local_path(form.next.data) or url_for("desk.home"), 303)
+        return redirect(validate_local_path(form.next.data) or url_for("home.index"), 303)
     own_seats = db.fetch(members.list_person_seats, act.person_id or "")
     return render_template(
         "members/seats.html", form=form, seats=own_seats, role_labels=members.ROLE_LABELS, act=act

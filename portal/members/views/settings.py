@@ -42,7 +42,7 @@ def settings() -> ResponseReturnValue:
     """List the settings pages that the user may open."""
     association = db.read(members.find_association, current_actor())
     level = ASSURANCE_LABELS[association.assurance] if association else None
-    return render_template("settings/index.html", association=association, level=level)
+    return render_template("members/settings/index.html", association=association, level=level)
 
 
 @route(bp, "/association/edit", Permission.association_edit, methods=["GET", "POST"])
@@ -60,19 +60,21 @@ def edit_association() -> ResponseReturnValue:
         return msg("Settings saved.")
 
     is_zone_fixed = current_settings().is_timezone_fixed
-    return _handle_form(form, save, "settings/association.html", fixed_zone=zone if is_zone_fixed else None)
+    return _handle_form(
+        form, save, "members/settings/association.html", fixed_zone=zone if is_zone_fixed else None
+    )
 
 
 @route(bp, "/settings/reminders", Permission.association_edit, methods=["GET", "POST"])
 def reminder_settings() -> ResponseReturnValue:
     """Change when reminders are sent."""
-    return _handle_settings_group(ReminderSettingsForm, "settings/reminders.html")
+    return _handle_settings_group(ReminderSettingsForm, "members/settings/reminders.html")
 
 
 @route(bp, "/settings/rules", Permission.association_edit, methods=["GET", "POST"])
 def signing_rules() -> ResponseReturnValue:
     """Change the optional signing rules."""
-    return _handle_settings_group(SigningRulesForm, "settings/rules.html")
+    return _handle_settings_group(SigningRulesForm, "members/settings/rules.html")
 
 
 @route(bp, "/settings/assurance", Permission.association_govern, methods=["GET", "POST"])
@@ -89,7 +91,7 @@ def assurance() -> ResponseReturnValue:
             )
         return msg("The assurance level is unchanged.")
 
-    return _handle_form(form, save, "settings/assurance.html")
+    return _handle_form(form, save, "members/settings/assurance.html")
 
 
 @route(bp, "/settings/officer", Permission.association_govern, methods=["GET", "POST"])
@@ -102,7 +104,7 @@ def officer() -> ResponseReturnValue:
         return msg("You can now countersign letters.")
 
     obstacle = db.read(members.get_self_appointment_error, current_actor())
-    return _handle_form(form, save, "settings/officer.html", obstacle=obstacle)
+    return _handle_form(form, save, "members/settings/officer.html", obstacle=obstacle)
 
 
 def _handle_settings_group(form_class: type[SettingsForm], template: str) -> ResponseReturnValue:

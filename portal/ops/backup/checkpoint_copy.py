@@ -22,8 +22,8 @@ from portal.core.errors import PortalError
 from portal.core.files import write_file_atomically
 from portal.core.i18n.messages import msg
 from portal.ops.backup.schedule import describe_failure
-from portal.ops.status import records
-from portal.ops.status.records import Operation
+from portal.ops.system import records
+from portal.ops.system.records import Operation
 
 logger = logging.getLogger(__name__)
 

@@ -21,7 +21,7 @@ from portal.identity.rate_limits import count_attempt, get_rate_limits
 from portal.letters.installation import Installation
 from portal.ops.backup.create import create_backup
 from portal.ops.backup.schedule import describe_backup
-from portal.ops.status.records import Operation, save_record
+from portal.ops.system.records import Operation, save_record
 
 PERMISSION: Final = Permission.association_govern
 BINDING: Final = "backup"

@@ -27,7 +27,7 @@ from portal.ops.backup import dump, handover, key_encryption, ownership
 from portal.ops.backup.archive import BackupReader, InvalidBackupError, open_backup_archive
 from portal.ops.backup.file_refs import list_column_digests, list_required_digests
 from portal.ops.backup.running_mark import remove_mark
-from portal.ops.status.records import Operation, save_record
+from portal.ops.system.records import Operation, save_record
 
 LogChecker = Callable[[Session], Sequence[LazyMessage]]
 """A function that returns the problems of the restored log."""

@@ -22,7 +22,7 @@ from portal.audit.commitment import format_entry_time
 from portal.audit.recovery import Recovery, list_recoveries
 from portal.core.actor import Actor
 from portal.ops.backup.ownership import RESTORED_LOG_KIND
-from portal.ops.status.records import Record
+from portal.ops.system.records import Record
 
 
 def format_prefix(installation_id: str) -> str:

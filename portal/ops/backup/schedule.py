@@ -31,8 +31,8 @@ from portal.ops.backup import key_encryption, retention
 from portal.ops.backup.archive import open_backup_archive
 from portal.ops.backup.create import BackupSummary, create_backup
 from portal.ops.backup.ownership import get_installation_id
-from portal.ops.status import records
-from portal.ops.status.records import Operation, Record
+from portal.ops.system import records
+from portal.ops.system.records import Operation, Record
 
 log = logging.getLogger(__name__)
 

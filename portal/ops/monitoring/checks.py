@@ -36,8 +36,8 @@ from portal.ops import mail_sign_in
 from portal.ops.backup import file_refs, schedule
 from portal.ops.backup.restored_disk import DENIED_LOG_KIND, LOG_SUBJECT
 from portal.ops.monitoring import health
-from portal.ops.status import records
-from portal.ops.status.records import Operation, Record
+from portal.ops.system import records
+from portal.ops.system.records import Operation, Record
 from portal.rehearsal.demo import check_demo_accounts
 
 MAX_WORKER_DELAY: Final = timedelta(minutes=15)

@@ -22,7 +22,7 @@ from portal.ops.settings import store
 from portal.ops.settings.seals import CheckedSeal, generate_stored_seal
 from portal.ops.settings.service import apply_values, is_overridden
 from portal.ops.settings.store import Section, Values
-from portal.ops.status.records import Operation, delete_record, save_record
+from portal.ops.system.records import Operation, delete_record, save_record
 
 PERMISSION: Final = Permission.association_govern
 BINDING: Final = "settings"

@@ -6,7 +6,7 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.notifications.queue_status import has_sent_email
-from portal.ops.status.records import Operation, get_records, save_record
+from portal.ops.system.records import Operation, get_records, save_record
 
 
 def record_result(session: Session, act: Actor, *, has_passed: bool) -> None:

@@ -28,7 +28,7 @@ from portal.notifications import delivery
 from portal.notifications.mailer import Mailer, UnavailableBackend
 from portal.ops.settings import seals, store
 from portal.ops.settings.store import Section, StoredSection, Values
-from portal.ops.status.revocation import apply_revocation
+from portal.ops.system.revocation import apply_revocation
 
 _UNREADABLE: Final[Mapping[Section, LazyMessage]] = {
     Section.mail: msg(

@@ -37,7 +37,7 @@ from portal.ops.settings.microsoft import service as microsoft
 from portal.ops.settings.microsoft.views import get_redirect_uri
 from portal.ops.settings.service import is_overridden
 from portal.ops.settings.store import Section
-from portal.ops.status.records import get_records
+from portal.ops.system.records import get_records
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user
 from portal.web.hooks import get_hooks
@@ -159,7 +159,7 @@ def _save_and_test(form: ServerForm) -> ResponseReturnValue:
         problem = error.sentence
         flash_problem(msg("The settings were saved, but they do not work. %(problem)s", problem=problem))
         return redirect(url_for("settings.email", setup=request.args.get("setup")), 303)
-    endpoint = "desk.home" if "setup" in request.args else "settings.email"
+    endpoint = "home.index" if "setup" in request.args else "settings.email"
     return flash_and_redirect(msg("Settings saved. Test email sent to %(email)s.", email=address), endpoint)
 
 

@@ -118,7 +118,7 @@ def add_signer(round_id: str) -> ResponseReturnValue:
             except PortalError as error:
                 problems, status = to_form_errors(error), error.status
             else:
-                return flash_and_redirect(_describe_result(match), "signoffs.show", round_id=round_id)
+                return flash_and_redirect(_describe_result(match), "status.show", round_id=round_id)
     context = {"round": view, "form": form, "problems": problems, "needs_step_up": needs_step_up}
     page = render_template(
         "sending/add_signer.html", question=question, suggested=signer, seat=seat, missing=missing, **context

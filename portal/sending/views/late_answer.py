@@ -7,8 +7,8 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.core.permissions import Permission
 from portal.sending.late_answers import preview_late_round, record_late_answer
+from portal.sending.views.base import bp
 from portal.signoffs.forms.offline import OfflineAnswerForm
-from portal.signoffs.views.base import bp
 from portal.signoffs.views.offline import render_record_page, submit_offline_form
 from portal.web.access import route
 from portal.web.context import current_actor

@@ -214,7 +214,7 @@ def _explain_already_sent(round_: signoffs.RoundView, message: LazyMessage) -> R
     texts = (field for field in ReviewForm() if field.type in {"StringField", "TextAreaField"})
     if filled := [field for field in texts if field.data]:
         return render_template("sending/already_sent.html", round=round_, typed=filled), Conflict.status
-    return flash_and_redirect(message, "signoffs.show", round_id=round_.id)
+    return flash_and_redirect(message, "status.show", round_id=round_.id)
 
 
 def _save_options(act: Actor, form: ReviewForm, letter_review: service.Review) -> service.Review:
@@ -393,7 +393,7 @@ def _submit(
         message = describe_sending(msg("Draft circulated for comments."))
         if _was_already_circulated(act, letter_review):
             message = msg("Everyone has already been asked to comment on this draft, so no emails were sent.")
-        return flash_and_redirect(message, "desk.status", campaign_id=letter_review.letter.campaign_id)
+        return flash_and_redirect(message, "status.index", campaign_id=letter_review.letter.campaign_id)
     round_ = db.run(
         send_on_terms,
         act,
@@ -407,7 +407,7 @@ def _submit(
         if letter_review.lines
         else msg("Letter opened for signature.")
     )
-    return flash_and_redirect(message, "signoffs.show", round_id=round_.id)
+    return flash_and_redirect(message, "status.show", round_id=round_.id)
 
 
 def _render_review(

@@ -45,14 +45,14 @@ def sign_on_link(round_id: str) -> ResponseReturnValue:
     letter_id = db.read(signoffs.get_round, act, round_id=round_id).letter_id
     if action == "close":
         db.run(links.close_link, act, letter_id=letter_id)
-        return flash_and_redirect(msg("Sign-on link closed."), "signoffs.show", round_id=round_id)
+        return flash_and_redirect(msg("Sign-on link closed."), "status.show", round_id=round_id)
     if action == "replace":
         db.run(links.replace_link, act, letter_id=letter_id)
-        return flash_and_redirect(msg("Sign-on link replaced."), "signoffs.show", round_id=round_id)
+        return flash_and_redirect(msg("Sign-on link replaced."), "status.show", round_id=round_id)
     eligibility, is_public = form.eligibility.data or "", bool(form.is_public.data)
     try:
         db.run(links.open_link, act, letter_id=letter_id, eligibility=eligibility, is_public=is_public)
     except (ValidationError, Conflict) as error:
         context = {"form": form, "problems": to_form_errors(error), "round_id": round_id}
         return render_template("sending/sign_on_link.html", **context), error.status
-    return flash_and_redirect(msg("Sign-on link saved."), "signoffs.show", round_id=round_id)
+    return flash_and_redirect(msg("Sign-on link saved."), "status.show", round_id=round_id)

@@ -24,17 +24,18 @@ from portal.signoffs.rounds.frame import get_assurance
 LINK_ENDPOINT_PREFIX: Final = "signoffs.link"
 """The endpoints under ``/sign/<token>``."""
 
-MAILBOX_ENDPOINTS: Final = frozenset({"desk.home", "shell.switch", "identity.sign_out"})
+MAILBOX_ENDPOINTS: Final = frozenset({"home.index", "layout.switch", "identity.sign_out"})
 """The endpoints at which a mailbox session is signed in without any role."""
 
 _RECORD_ENDPOINTS: Final[Mapping[str, str]] = {
     "signoffs": (
-        "letter show sign withdraw lift object_to receipt receipt_json receipt_proof receipt_paper "
+        "letter sign withdraw lift object_to receipt receipt_json receipt_proof receipt_paper "
         "proof_json image confirm_name limit_naming"
     ),
+    "status": "show",
     "letters": "show download signer_preview",
     "correspondence": "withdraw_name",
-    "shell": "switch",
+    "layout": "switch",
     "identity": "sign_out",
 }
 """Endpoints for the company's own answer and the issued letter. The round's assurance level applies."""
@@ -55,8 +56,8 @@ _CAMPAIGN_ENDPOINTS: Final[Mapping[str, str]] = {
     "evidence": "index file offer",
     "letters": "make_bundle stage_preview",
     "campaigns": "show",
-    "desk": "letter",
-    "errands": "show file seen stop",
+    "home": "letter",
+    "tasks": "show file seen stop",
 }
 """Endpoints for data that a campaign's letters share. The campaign's current assurance level applies."""
 

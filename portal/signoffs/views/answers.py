@@ -508,4 +508,4 @@ def leave(campaign_id: str) -> ResponseReturnValue:
     """Leave the campaign, unless a round prevents it."""
     reason = request.form.get("reason", "")[:2_000]
     db.run(service.leave_campaign, current_actor(), campaign_id=campaign_id, reason=reason)
-    return flash_and_redirect(msg("Your company has stopped taking part."), "desk.home")
+    return flash_and_redirect(msg("Your company has stopped taking part."), "home.index")

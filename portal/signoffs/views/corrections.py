@@ -193,13 +193,13 @@ def _redirect_to_next_step(act: Actor, letter_id: str) -> ResponseReturnValue:
     """Continue when there is no changed text in an open round. An approved letter is reopened first."""
     view = db.read(edits.find_editable_round, act, letter_id=letter_id)
     if view and not _has_unsent_changes(act, view):
-        return flash_and_redirect(msg("There are no changes to send."), "signoffs.show", round_id=view.id)
+        return flash_and_redirect(msg("There are no changes to send."), "status.show", round_id=view.id)
     if view is None or view.accepts_answers(act.at):
         endpoint = "sending.review" if act.may(Permission.round_open) else "drafting.letter"
         return redirect(url_for(endpoint, letter_id=letter_id), 303)
     if not act.may(Permission.round_change):
         message = msg("Draft saved. Ask a letter manager to reopen signing.")
-        return flash_and_redirect(message, "signoffs.show", round_id=view.id)
+        return flash_and_redirect(message, "status.show", round_id=view.id)
     back = url_for("signoffs.edited", letter_id=letter_id)
     message = msg("Draft saved. Reopen signing to apply your changes.")
     return flash_and_redirect(message, "signoffs.extend", round_id=view.id, next=back)
@@ -231,7 +231,7 @@ def _submit_edit(
         confirmation=confirmation if can_confirm else None,
     )
     message = _CORRECTED_MESSAGE if is_applied else _PROPOSED_MESSAGE
-    return flash_and_redirect(message, "signoffs.show", round_id=view.id)
+    return flash_and_redirect(message, "status.show", round_id=view.id)
 
 
 def _can_choose_period(view: service.RoundView) -> bool:
@@ -305,7 +305,7 @@ def confirm_correction(round_id: str) -> ResponseReturnValue:
         )
     if form.problems:
         return _render_pending_correction(round_id, form)
-    return flash_and_redirect(_CORRECTED_MESSAGE, "signoffs.show", round_id=round_id)
+    return flash_and_redirect(_CORRECTED_MESSAGE, "status.show", round_id=round_id)
 
 
 @route(bp, "/rounds/<round_id>/correction/end", Permission.correction_propose, methods=("POST",))
@@ -323,7 +323,7 @@ def end_correction(round_id: str) -> ResponseReturnValue:
     if form.problems:
         return _render_pending_correction(round_id, form)
     message = msg("Correction discarded. The text has not changed.")
-    return flash_and_redirect(message, "signoffs.show", round_id=round_id)
+    return flash_and_redirect(message, "status.show", round_id=round_id)
 
 
 def _render_pending_correction(round_id: str, form: ConfirmCorrectionForm) -> ResponseReturnValue:

@@ -225,7 +225,7 @@ def find_role_for_url(session: Session, act: Actor, user: identity.SessionView) 
         if role is not None and scope.is_in_scope(session, role.grant, endpoint, arguments):
             _remember_request(user, request_id)
             return role
-    is_own_page = endpoint == "desk.home" or get_endpoint_access(endpoint) not in {None, PUBLIC}
+    is_own_page = endpoint == "home.index" or get_endpoint_access(endpoint) not in {None, PUBLIC}
     if is_own_page and _COOKIE_KEY in cookie and not is_polling_request():
         del cookie[_COOKIE_KEY]
     return None
@@ -243,7 +243,7 @@ def _list_account_requests(session: Session, user: identity.SessionView) -> list
         key = _read_form_seat() if request.endpoint in scope.ALLOWED_ENDPOINTS else ""
         return [key] if key.isalnum() and key != user.seat_id else []
     seat, _count = members.seat_for_session(session, user.person_id, user.seat_id)
-    if seat and seat.member_id is None and request.endpoint == "signoffs.show":
+    if seat and seat.member_id is None and request.endpoint == "status.show":
         return []  # This is Status for staff, even after they have signed for a company.
     signed_for = scope.find_member_and_letter(session, arguments)[0] if "signoff_id" in arguments else None
     company_id = get_company_id(session, signed_for) if signed_for else find_named_company(session)

@@ -56,7 +56,13 @@ from portal.signoffs.rounds.signed_names import apply_current_names, apply_signe
 from portal.signoffs.schedule.confirmation import awaits_titles
 from portal.signoffs.schedule.list_summary import find_signable_list
 from portal.signoffs.schedule.signing_list import parse_titles
-from portal.signoffs.views.base import bp, get_section_headings, merge_form_errors, refresh_digest_fields
+from portal.signoffs.views.base import (
+    bp,
+    get_section_headings,
+    get_template_context,
+    merge_form_errors,
+    refresh_digest_fields,
+)
 from portal.signoffs.views.signing_list import read_typed_works
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
@@ -291,6 +297,7 @@ def render_record_page(
     problems = _refresh_form(form, view, submission.digest)
     page = render_template(
         "signoffs/record.html",
+        **get_template_context(),
         round=view,
         line=line,
         submission=latest,

@@ -55,7 +55,7 @@ def extend(round_id: str) -> ResponseReturnValue:
         if not early or request.form.get("despite") == despite:
             with form.catch_errors(PortalError, excluding=NotFound, inline=False):
                 _set_deadline(round_id, form, new_deadline)
-                return redirect(next_path or url_for("signoffs.show", round_id=round_id), 303)
+                return redirect(next_path or url_for("status.show", round_id=round_id), 303)
     form.shown.data = view.deadline.isoformat()
     page = render_template(
         "signoffs/extend.html",

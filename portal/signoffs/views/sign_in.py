@@ -57,7 +57,7 @@ def _needs_account(next_path: str | None) -> bool:
     except HTTPException:
         return False
     takes_code = endpoint in scope.ALLOWED_ENDPOINTS or get_endpoint_access(endpoint) == PUBLIC
-    return not takes_code or endpoint in {"signoffs.show", "signoffs.link"}
+    return not takes_code or endpoint in {"status.show", "signoffs.link"}
 
 
 @bp.app_template_global("awaits_sign_in_code")
@@ -96,7 +96,7 @@ def _enter_code(form: SignInCodeForm) -> ResponseReturnValue:
     _start_mailbox_session(grant)
     if saved := form.saved:
         return render_saved_form(saved)
-    return redirect(validate_local_path(form.next.data) or url_for("desk.home"), 303)
+    return redirect(validate_local_path(form.next.data) or url_for("home.index"), 303)
 
 
 def _start_mailbox_session(grant: identity.SessionGrant) -> None:

@@ -158,7 +158,7 @@ def _suggest_correction(signer: overview.SignerView, form: SignerForm) -> _Corre
     signed = {address_key(one.email) for one in db.fetch(holders.list_unissued_signatures, company_id)}
     return _Correction(
         url_for(
-            "desk.correct_person",
+            "people.correct_person",
             member_id=company_id,
             person=get_person_entry_id(company_id, key),
             back=None if key in signed else _get_return_path(signer.stage),
@@ -207,8 +207,8 @@ def _get_return_path(stage: Stage) -> str:
     if back := validate_local_path(request.values.get("back")):
         return back
     if stage.round is None:
-        return url_for("desk.status", campaign_id=stage.campaign_id)
-    return url_for("signoffs.show", round_id=stage.round.id)
+        return url_for("status.index", campaign_id=stage.campaign_id)
+    return url_for("status.show", round_id=stage.round.id)
 
 
 def return_to_status(stage: Stage, message: LazyMessage) -> ResponseReturnValue:

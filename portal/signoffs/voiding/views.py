@@ -59,7 +59,7 @@ def void(round_id: str, signoff_id: str) -> ResponseReturnValue:
                 signoff_id=signoff_id,
                 reason=form.reason.data or "",
             )
-            return flash_and_redirect(msg("Signature voided."), "signoffs.show", round_id=round_id)
+            return flash_and_redirect(msg("Signature voided."), "status.show", round_id=round_id)
     error_message, replaced, keeps_quorum = db.fetch(
         lambda session: (
             service.get_void_error(session, view, approval),

@@ -44,7 +44,7 @@ SHORTCUTS: Final[Sequence[Shortcut]] = (
     Shortcut(("k",), msg("Previous row"), target="row-"),
     Shortcut(("n",), msg("Next page"), target="a[rel=next]"),
     Shortcut(("p",), msg("Previous page"), target="a[rel=prev]"),
-    Shortcut(("g", "h"), msg("Letters"), endpoint="desk.home"),
+    Shortcut(("g", "h"), msg("Letters"), endpoint="home.index"),
     Shortcut(("g", "m"), msg("Members"), endpoint="members.index", permission=Permission.member_read),
     Shortcut(
         ("g", "i"), msg("Email log"), endpoint="notifications.index", permission=Permission.messages_read

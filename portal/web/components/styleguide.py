@@ -188,7 +188,7 @@ def styleguide() -> ResponseReturnValue:
     todo = SimpleNamespace(
         sentence=msg("Send the latest revision for signature."),
         label=msg("Send for signature"),
-        endpoint="desk.home",
+        endpoint="home.index",
         values={},
         permission=Permission.desk_open.value,
     )

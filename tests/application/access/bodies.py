@@ -18,7 +18,6 @@ from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.correspondence.escalation import mandates
-from portal.dashboard import member_merge
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.composition import library
@@ -29,6 +28,7 @@ from portal.drafting.wizard import service as wizard
 from portal.lib.tables.choices import ImportChoices
 from portal.members import service as members
 from portal.members.registry.review import Decisions, review_import
+from portal.people import member_merge
 from portal.privacy import erasure, retention
 from portal.sending import service as sending
 from portal.signoffs import service as signoffs
@@ -336,7 +336,7 @@ BODIES: Mapping[str, BodySource] = {
     "correspondence.answer": {"answer": "Thank you."},
     "notifications.repeat": {},
     "notifications.repeat_jobs": {},
-    "status.check": {}, "status.deny_rollback": {},
+    "system.check": {}, "system.deny_rollback": {},
     "notifications.resend_failed": {},
     "notifications.retry_queue": {},
     "notifications.dismiss_jobs": {"shown": "0"},
@@ -366,12 +366,12 @@ BODIES: Mapping[str, BodySource] = {
     "correspondence.send": {"to": "legal@recipient.example", "subject": "Our letter", "note": "Attached."},
     "correspondence.prepare": lambda _world: {"channel": "courier", "to_text": "1 Model Way", "at": _now()},
     "correspondence.respond": _respond,
-    "desk.ask_erasure": {},
-    "desk.erase": _erase,
-    "desk.make_tables": {},
-    "desk.merge": _merge,
-    "desk.review_sign_on": {"request": "0" * 32, "reject": "yes"},
-    "desk.periods": _retention_periods,
+    "privacy.ask_erasure": {},
+    "privacy.erase": _erase,
+    "status.make_tables": {},
+    "people.merge": _merge,
+    "status.review_sign_on": {"request": "0" * 32, "reject": "yes"},
+    "privacy.periods": _retention_periods,
     "drafting.ask_counsel": {},
     "drafting.brief_begin": lambda world: {"source": "jp", "version": _brief_version(world)},
     "drafting.brief_look": lambda world: {"version": _brief_version(world)},
@@ -393,7 +393,7 @@ BODIES: Mapping[str, BodySource] = {
     "drafting.paste": {"html": "<p>Pasted text.</p>"},
     "drafting.take_word": {"file": "0" * 64, "audience": "staff", "do": "discard"},
     "drafting.word": lambda world: {"file": (io.BytesIO(_revision_docx(world)), "letter.docx")},
-    "errands.seen": {}, "errands.stop": {},
+    "tasks.seen": {}, "tasks.stop": {},
     "evidence.notice": lambda world: {"do": "google", world.things["own"]["exhibit_id"]: "2"},
     "evidence.several": lambda _world: {
         **{f"exhibit{n}-file": _file(str(n)) for n in range(1, 5)},
@@ -418,7 +418,7 @@ BODIES: Mapping[str, BodySource] = {
     "identity.second": {}, "identity.second_factor": {},
     "identity.sign_in": {"email": "nobody@fca.example", "password": "wrong"},
     "identity.sign_out": {},
-    "demo.sign_in": {"user": "sakura@alliance.example"},
+    "rehearsal.sign_in": {"user": "sakura@alliance.example"},
     "letters.draft": {}, "letters.head": {"no_logo": "y"}, "letters.make_bundle": {},
     "letters.publish": {}, "letters.reserve": _reserve, "letters.signature": {"method": "type", "name": "A. Officer"},
     "letters.verify": lambda _world: {"file": _file("none at all", "letter.pdf")},
@@ -438,14 +438,14 @@ BODIES: Mapping[str, BodySource] = {
     "members.withdraw": {"withdraw-reason": "A mistake."},
     "members.confirm": _confirm_import,
     "members.edit": _edit_member,
-    "desk.add_person": {"email": "copied@member.example"},
-    "desk.correct_person": {"email": "corrected@member.example", "name": "Rin Oda"},
-    "desk.remove_person": {"successor": "nobody"},
-    "desk.choose_signer": {"email": "chosen@member.example", "name": "Rin Oda"},
+    "people.add_person": {"email": "copied@member.example"},
+    "people.correct_person": {"email": "corrected@member.example", "name": "Rin Oda"},
+    "people.remove_person": {"successor": "nobody"},
+    "people.choose_signer": {"email": "chosen@member.example", "name": "Rin Oda"},
     "members.edit_association": _edit_association,
     "members.assurance": {"level": "strict"}, "members.officer": {"title": "Chair"}, "members.setup": {},
-    "status.backup": {}, "status.restored": {}, "settings.replace_seal": {},
-    "restore.upload": {},
+    "system.backup": {}, "system.restored": {}, "settings.replace_seal": {},
+    "backup.upload": {},
     "settings.email": {}, "settings.seal": {}, "settings.remove_seal": {}, "settings.remove_timestamps": {},
     "microsoft.confirm": {}, "microsoft.cancel": {},
     "settings.test_email": {}, "settings.test_timestamps": {}, "settings.timestamps": {"url": "http://localhost/"},
@@ -467,18 +467,18 @@ BODIES: Mapping[str, BodySource] = {
     "sending.signers": {"sign_on": "y"},
     "sending.review": _send_for_signature,
     "sending.add_signer": {"company": "Acme Ltd", "name": "Jane Smith", "email": "jane@acme.example", "missing_name_of": "new-acme"},
-    "shell.switch": {"language": "ja"},
+    "layout.switch": {"language": "ja"},
     "policy_reports": {},
     "signoffs.abandon": {},
-    "signoffs.answer": {"answer": "It is named."},
-    "signoffs.cancel": {"reason": "A mistake."},
-    "signoffs.close": {},
+    "status.answer": {"answer": "It is named."},
+    "status.cancel": {"reason": "A mistake."},
+    "status.close": {},
     "signoffs.confirm_correction": _pending_correction,
-    "signoffs.discard_edits": lambda world: {"shown": _round(world).revision_digest},
+    "status.discard_edits": lambda world: {"shown": _round(world).revision_digest},
     "signoffs.edited": lambda world: {"shown": _round(world).revision_digest, "reason": "A comma."},
-    "letters.countersign_and_issue": _countersign,
+    "status.countersign_and_issue": _countersign,
     "signoffs.request_signer": {"name": "New Signer", "email": "new.signer@example.example"},
-    "signoffs.resend": {},
+    "status.resend": {},
     "signoffs.send_link": {},
     "signoffs.letter": {},
     "signoffs.link_renew": {},
@@ -490,15 +490,15 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.limit_naming": lambda _world: {"naming": "unnamed"},
     "signoffs.lift": _lift_reservation,
     "signoffs.object_to": lambda world: {"shown": _round(world, "corrected_round_id").revision_digest},
-    "signoffs.remind": {"all": "yes"},
-    "signoffs.refuse": {"refuse-reason": "The name is wrong."},
+    "status.remind": {"all": "yes"},
+    "status.refuse": {"refuse-reason": "The name is wrong."},
     "signoffs.record": _record_answer,
-    "signoffs.record_late": _record_answer,
+    "sending.record_late": _record_answer,
     "signoffs.record_withdrawal": _record_answer,
     "signoffs.void": {"reason": "The signer had no authority."},
     "signoffs.send_back": lambda world: {"back-reason": "It is another company.", "back-shown": _offline_answer_digest(world)},
     "signoffs.sign": _sign_without_waiting_list,
-    "signoffs.tighten": {"visibility": "nothing"},
+    "status.tighten": {"visibility": "nothing"},
     "sending.sign_on": {}, "sending.sign_on_status": {}, "sending.sign_on_link": {"do": "close"},
     "signoffs.sign_in_code": {"email": "nobody@company.example"},
     "signoffs.link_resume": {"do": "resend"},
@@ -543,9 +543,9 @@ BODIES: Mapping[str, BodySource] = {
 
 
 NEVER_ACCEPTED = (
-    "signoffs.record_late",  # needs a letter issued at Standard; see correspondence/test_late_answers.py
+    "sending.record_late",  # needs a letter issued at Standard; see correspondence/test_late_answers.py
     "correspondence.texts",  # needs a hidden text; correspondence/test_sharing.py posts it
-    "demo.sign_in",  # there are no demo accounts here; see tests/rehearsal/test_demo_sign_in.py
+    "rehearsal.sign_in",  # there are no demo accounts here; see tests/rehearsal/test_demo_sign_in.py
     "identity.company_link",  # nothing listens at the provider's URL
     "identity.new_address",  # the link is invalid
     "identity.passkey",  # no credential is sent
@@ -560,7 +560,7 @@ NEVER_ACCEPTED = (
     "members.seats",  # the seat does not exist
     "members.setup",  # The installation is set up: tests/members/setup covers it.
     "microsoft.cancel",  # This is a demo. tests/ops/settings covers it.
-    "restore.upload",  # The installation is set up: tests/ops/backup/test_upload.py covers it.
+    "backup.upload",  # The installation is set up: tests/ops/backup/test_upload.py covers it.
     "sending.sign_on",  # Strict has no sign-on link. tests/sending/test_sign_on.py covers these two.
     "sending.sign_on_status",
     "settings.email",  # This is a demo. tests/ops/settings covers these four.
@@ -568,8 +568,8 @@ NEVER_ACCEPTED = (
     "settings.test_email",
     "settings.test_timestamps",
     "signoffs.link_resume",  # Strict accepts no emailed code.
-    "status.backup",  # See tests/ops/backup/test_download.py.
-    "status.restored",  # See tests/ops/backup/test_hold.py.
+    "system.backup",  # See tests/ops/backup/test_download.py.
+    "system.restored",  # See tests/ops/backup/test_hold.py.
     "v1.access_token",  # no client is named
     "v1.verify",  # no digest is sent
 )

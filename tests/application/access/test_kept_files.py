@@ -82,9 +82,9 @@ KEEPING = {
     "works/show.html": [Case("works.upload", persona="manager")],
 }
 KEEPING_NONE = {
-    "desk/stranger.html": Case("letters.verify"),
+    "home/anonymous.html": Case("letters.verify"),
     "letters/verify.html": Case("letters.verify"),
-    "settings/restore.html": Case("restore.upload", "file", image),
+    "backup/restore.html": Case("backup.upload", "file", image),
     "settings/seal.html": Case("settings.seal", "file", image),
     "signoffs/sign_code.html": Case("signoffs.link_code", "file", signers, {"task": "works"}),
     "signoffs/signing.html": Case("sending.sign_on", "logo", image),

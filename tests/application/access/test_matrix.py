@@ -126,7 +126,7 @@ def test_matrix_rejects_unknown_and_mismatched_ids_for_every_role(matrix: list[M
     for row in matrix:
         if row.endpoint == "identity.oidc_start":
             continue  # A signed-in user is redirected to the home page, whatever the URL names.
-        if row.endpoint == "restore.progress":
+        if row.endpoint == "backup.progress":
             continue  # It looks nothing up, and leads to the sign-in page.
         if row.endpoint.startswith("v1.") and row.cells["administrator"]["own"] == "401":
             continue  # Without a token, nothing is looked up.

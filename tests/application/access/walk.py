@@ -61,20 +61,20 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
     "correspondence.proof": {"delivery_id": "confirmed_id"},
     "correspondence.cancel_embargo": {"issue_id": "sealed_issue_id"},
     "correspondence.publication": {"issue_id": "sealed_issue_id"},
-    "desk.erase": {"person_id": "seatless_person_id"},
-    "desk.export_figures": {"name": "figure"},
+    "privacy.erase": {"person_id": "seatless_person_id"},
+    "reports.export": {"name": "figure"},
     "drafting.moderate_comment": {"comment_id": "waiting_comment_id"},
     "drafting.moderate_proposal": {"proposal_id": "waiting_proposal_id"},
     "drafting.reopen": {"comment_id": "resolved_comment_id"},
-    "errands.file": {"errand_id": "done_errand_id"},
+    "tasks.file": {"errand_id": "done_errand_id"},
     "members.setup": {"token": "mailed_token"},
-    "restore.progress": {"token": "mailed_token"},
-    "restore.upload": {"token": "mailed_token"},
+    "backup.progress": {"token": "mailed_token"},
+    "backup.upload": {"token": "mailed_token"},
     "identity.reset": {"token": "mailed_token"},
     "identity.new_address": {"token": "mailed_token"},
     "letters.cancel": {"issue_id": "reserved_issue_id"},
     "letters.download": {"kind": "file_kind"},
-    "letters.countersign_and_issue": {"round_id": "carried_round_id"},
+    "status.countersign_and_issue": {"round_id": "carried_round_id"},
     "letters.download_by_link": {"token": "mailed_token"},
     "letters.draft": {"round_id": "carried_round_id"},
     "letters.publish": {"issue_id": "sealed_issue_id"},
@@ -90,7 +90,7 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
         ),
         _CORRECTED,
     ),
-    "signoffs.countersign": {"round_id": "carried_round_id"},
+    "status.countersign": {"round_id": "carried_round_id"},
     "signoffs.confirm_heard": {"heard_id": "waiting_heard_id"},
     "signoffs.leave": _EARLY,
     **{
@@ -109,10 +109,10 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
     "signoffs.record": {"round_id": "heard_round_id"},
     "signoffs.record_withdrawal": {"round_id": "heard_round_id"},
     "letters.stage_preview": {"letter_id": "voting_letter_id"},
-    "signoffs.resend": {"letter_id": "voting_letter_id"},
+    "status.resend": {"letter_id": "voting_letter_id"},
     "signoffs.send_link": {"letter_id": "voting_letter_id"},
     "signoffs.send_back": {"heard_id": "waiting_heard_id"},
-    "signoffs.refuse": {"round_id": "carried_round_id"},
+    "status.refuse": {"round_id": "carried_round_id"},
     **dict.fromkeys(("works.mend", "works.take_out", "works.to_mend"), _WITH_INVALID_ROWS),
     **dict.fromkeys(
         (
@@ -177,7 +177,7 @@ def routes(world: World) -> list[tuple[Rule, str]]:
 
 def ownerships(rule: Rule) -> tuple[str, ...]:
     """Return the `OWNERSHIPS` that change this route's URL."""
-    parts = rule.arguments - CHOICE_PARAMETERS - {"name" if rule.endpoint == "desk.export_figures" else ""}
+    parts = rule.arguments - CHOICE_PARAMETERS - {"name" if rule.endpoint == "reports.export" else ""}
     if not parts:
         return ("own",)
     if parts <= GLOBAL_PARAMETERS:

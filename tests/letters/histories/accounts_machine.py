@@ -14,9 +14,9 @@ from portal import db
 from portal.core.errors import Forbidden
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.dashboard.people import changes
 from portal.members import service as members
 from portal.members.people.replacement import AccountChoice
+from portal.people import changes
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests import service as requests

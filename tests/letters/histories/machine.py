@@ -20,7 +20,6 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import system_actor
 from portal.core.ids import new_id
-from portal.dashboard import member_merge
 from portal.drafting import working_copy
 from portal.drafting.imports import service as imports
 from portal.drafting.imports.reader import import_text
@@ -30,6 +29,7 @@ from portal.letters import supplements
 from portal.letters.issuance import cancellation
 from portal.letters.issuance import service as issuance
 from portal.members import service as members
+from portal.people import member_merge
 from portal.sending import late_answers
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers import later_naming, participation

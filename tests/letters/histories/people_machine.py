@@ -20,9 +20,6 @@ from hypothesis.stateful import initialize, rule
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.ids import new_id
-from portal.dashboard import member_merge
-from portal.dashboard.people import changes
-from portal.dashboard.people.listing import list_people
 from portal.drafting.imports.reader import import_text
 from portal.drafting.service import load_letter
 from portal.jobs.models import Job
@@ -34,6 +31,8 @@ from portal.members.people import service as people
 from portal.members.people.access import ACCESS_ENDED_JOB
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.registry import importer
+from portal.people import changes, member_merge
+from portal.people.listing import list_people
 from portal.sending import service as sending
 from portal.sending.copies import copy_with_settings
 from portal.sending.signers import Signer

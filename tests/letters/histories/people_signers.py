@@ -15,9 +15,9 @@ from flask import Flask
 
 from portal import db
 from portal.api.v1 import members as members_api
-from portal.dashboard.people.listing import list_people
 from portal.members.people.colleagues import CompanyPerson
 from portal.notifications.models import Message
+from portal.people.listing import list_people
 from portal.sending import service as sending
 from portal.sending.signers import Signer
 from tests.application.small_app import client_of

@@ -18,10 +18,10 @@ from portal.letters.record.schedule import read_schedule
 from portal.signoffs import service as signoffs
 from portal.works import service as works
 from portal.works.service import WorkListing
-from tests.dashboard.test_stats import record_statements
 from tests.identity.pages import small_app
 from tests.letters.issuance.test_countersign_and_issue import sign_and_issue
 from tests.letters.world import open_test_installation
+from tests.reports.test_stats import record_statements
 from tests.signoffs.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
 from tests.signoffs.schedule.test_signed_works import OLD, list_claim_keys, run_as, submit
 from tests.support.scenarios.comments import post_comment

@@ -10,13 +10,14 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Role
-from portal.dashboard import member_merge, progress, todo
 from portal.identity import service as identity
 from portal.letters import service, supplements
 from portal.letters.issuance import service as issuance
 from portal.members import service as members
+from portal.people import member_merge
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.document import verify_receipt
+from portal.status import progress, todo
 from tests.application.small_app import client_of, small_app
 from tests.letters.world import open_test_installation
 from tests.signoffs.scenario import CONSENTS

@@ -8,7 +8,6 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.errors import NotFound
 from portal.correspondence import service as correspondence
-from portal.dashboard import progress, todo
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.service import load_revision
 from portal.letters import service as letters
@@ -17,6 +16,7 @@ from portal.letters.issuance.download_links import build_download_context, resol
 from portal.notifications.mailer import PermanentMailError
 from portal.notifications.outbox import ATTACHMENTS_KEY
 from portal.signoffs.requests.models import SignatureRequest
+from portal.status import progress, todo
 from tests.application.small_app import client_of
 from tests.letters.register.issued import SILENT, issue_letter
 from tests.signoffs.requests.helpers import EMAIL

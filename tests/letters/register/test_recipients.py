@@ -3,8 +3,8 @@
 from datetime import timedelta
 
 from portal import db
-from portal.dashboard import member_merge
 from portal.letters.register.emails import iter_recipients
+from portal.people import member_merge
 from portal.signoffs.requests.service import request_signature
 from tests.signoffs.requests.helpers import EMAIL, open_vote, send_request
 from tests.signoffs.scenario import DUE, LATER, start_of_minute

@@ -14,7 +14,7 @@ from portal.core.assurance import Assurance
 from portal.core.digest import hash_token
 from portal.core.errors import Forbidden, NotFound, ValidationError
 from portal.core.permissions import Role
-from portal.dashboard.getting_started import list_setup_steps
+from portal.home.getting_started import list_setup_steps
 from portal.identity import service as identity
 from portal.identity.models import Challenge
 from portal.members import service as members

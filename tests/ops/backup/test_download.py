@@ -17,7 +17,7 @@ from portal.ops.backup import download, key_encryption
 from portal.ops.backup.archive import open_backup_archive
 from portal.ops.backup.recovery import recover_from_backup
 from portal.ops.backup.restore import restore_backup
-from portal.ops.status.records import Operation, get_records
+from portal.ops.system.records import Operation, get_records
 from tests.application.small_app import client_of, submit
 from tests.identity.pages import Browser, small_app
 from tests.members.conftest import ASSOCIATION, PASSWORD

@@ -32,7 +32,7 @@ from portal.ops.backup import create, ownership, restored_disk, schedule
 from portal.ops.backup import recovery as backup_recovery
 from portal.ops.backup.running_mark import remove_mark, write_mark
 from portal.ops.monitoring import checks
-from portal.ops.status.records import Operation, Record
+from portal.ops.system.records import Operation, Record
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds import closing
 from portal.worker import make_worker

@@ -22,7 +22,7 @@ from portal.notifications.models import Message
 from portal.ops.settings import changes, mail_check, store, views
 from portal.ops.settings.microsoft import service
 from portal.ops.settings.store import Section
-from portal.ops.status.records import get_records
+from portal.ops.system.records import get_records
 from tests.identity.pages import Browser, small_app
 from tests.members.conftest import ASSOCIATION, PASSWORD
 from tests.ops.settings.fakes import MailServer, running_mail_server

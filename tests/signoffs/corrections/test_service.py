@@ -8,7 +8,6 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequiredError, ValidationError
-from portal.dashboard.progress import MemberProgress, get_campaign_status, load_board_rows
 from portal.drafting import working_copy
 from portal.members.service import member_names
 from portal.signoffs import service as signoffs
@@ -21,6 +20,7 @@ from portal.signoffs.corrections.models import Amendment
 from portal.signoffs.rounds import reminders
 from portal.signoffs.rounds.earlier_signers import list_earlier_signers
 from portal.signoffs.tally import get_approval_timeline
+from portal.status.progress import MemberProgress, get_campaign_status, load_board_rows
 from tests.signoffs.scenario import AT, CONSENTS, DEADLINE
 from tests.support.dismissal import dismiss_requests
 from tests.support.locks import record_locks

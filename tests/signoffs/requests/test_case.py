@@ -8,11 +8,11 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.errors import NotFound
-from portal.dashboard import member_merge
 from portal.drafting import follow_ups
 from portal.drafting import service as drafting
 from portal.letters import supplements
 from portal.members.invitations.signers import Invitee
+from portal.people import member_merge
 from portal.sending import service as sending
 from portal.signoffs.corrections.objections import get_amended_answer_status
 from portal.signoffs.requests import overview

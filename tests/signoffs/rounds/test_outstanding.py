@@ -7,14 +7,14 @@ import pytest
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.dashboard.answers import list_last_answers
-from portal.dashboard.progress import get_campaign_status
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.requests.service import request_signature
 from portal.signoffs.rounds import reminders
 from portal.signoffs.rounds.outstanding import list_unanswered_ids
 from portal.signoffs.voiding.service import void_approval
+from portal.status.answers import list_last_answers
+from portal.status.progress import get_campaign_status
 from tests.signoffs.scenario import AT, DEADLINE
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.voting_site import open_vote, site

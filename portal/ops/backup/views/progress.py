@@ -51,7 +51,7 @@ def serve_progress(listeners: Sequence[socket.socket], language: str) -> Iterato
             if request.endpoint == "assets.file":
                 return current_app.make_response(current_app.dispatch_request())
             response = render_progress(language, fractions[-1])
-            response.status_code = 200 if request.endpoint == "restore.progress" else 503
+            response.status_code = 200 if request.endpoint == "backup.progress" else 503
             return response
 
     with ExitStack() as stack:

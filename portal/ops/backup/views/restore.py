@@ -29,7 +29,7 @@ from portal.web.forms import Form
 from portal.web.installation import current_installation, current_settings
 from portal.web.responses import flash_message
 
-bp = Blueprint("restore", __name__)
+bp = Blueprint("backup", __name__)
 
 
 class _RestoreForm(Form):
@@ -58,9 +58,9 @@ def upload(token: str) -> ResponseReturnValue:
         with form.catch_errors(PortalError):
             file, details = form.file.data, handover.Upload(form.key_password.data, current_language())
             submit_upload(current_installation(), file.stream, file.filename, details)
-            return hide_url_from_referrer(redirect(url_for("restore.progress", token=token), 303))
+            return hide_url_from_referrer(redirect(url_for("backup.progress", token=token), 303))
     page = render_template(
-        "settings/restore.html",
+        "backup/restore.html",
         form=form,
         token=token,
         failure=rollback.read_failure(settings),
@@ -83,4 +83,4 @@ def progress(token: str) -> ResponseReturnValue:
         return redirect(url_for("identity.sign_in"), 303)
     if rollback.get_upload_path(current_settings()).exists():
         return hide_url_from_referrer(render_progress(current_language()))
-    return redirect(url_for("restore.upload", token=token), 303)
+    return redirect(url_for("backup.upload", token=token), 303)

@@ -26,7 +26,7 @@ from portal.notifications.failures.resend import ResendPolicy
 from portal.notifications.graph import sign_in
 from portal.ops.settings import changes
 from portal.ops.settings.store import Section, Values
-from portal.ops.status.records import Operation, delete_record, get_records, save_record
+from portal.ops.system.records import Operation, delete_record, get_records, save_record
 
 _LIFETIME: Final = timedelta(minutes=30)
 _RETENTION: Final = timedelta(days=7)

@@ -1,1 +1,0 @@
-"""The dashboard: pages that combine data from several features."""

@@ -1,1 +1,0 @@
-"""Everyone who can act for a company: the member list, signature requests and accounts together."""

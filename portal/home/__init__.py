@@ -1,0 +1,1 @@
+"""The home pages (Letters and Your letters), search, and the links between a letter's tabs."""

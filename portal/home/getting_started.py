@@ -1,0 +1,91 @@
+"""The checklist that an administrator sees on the home page until the portal is ready for use."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.permissions import Permission, Role
+from portal.members import service as members
+from portal.members.invitations.officers import list_invited_officers
+from portal.signoffs import service as signoffs
+from portal.status.progress import CampaignStatus
+
+
+@dataclass(frozen=True)
+class SetupStep:
+    """A step of the checklist. ``note`` is shown beside it until it is done.
+
+    An optional step does not keep the checklist on the page.
+    """
+
+    title: LazyMessage
+    endpoint: str
+    is_done: bool
+    note: LazyMessage | None = None
+    is_optional: bool = False
+    query: Mapping[str, str] = field(default_factory=dict)
+
+
+def list_setup_steps(
+    session: Session, act: Actor, campaigns: Sequence[CampaignStatus], *, has_mail_server: bool | None = None
+) -> tuple[SetupStep, ...]:
+    """Return the checklist, or nothing if it is complete or the actor is not an administrator.
+
+    *has_mail_server* is None if the administrator cannot set one up in the browser.
+    """
+    if not act.may(Permission.association_edit):
+        return ()
+    association = members.find_association(session, act)
+    has_address = association is not None and any(association.address.values())
+    has_sent = any(
+        status.issue
+        or status.round
+        or signoffs.list_campaign_rounds(session, act, campaign_id=status.campaign.id)
+        for status in campaigns
+    )
+    mail_step = SetupStep(
+        msg("Set up an email server"), "settings.email", bool(has_mail_server), query={"setup": "1"}
+    )
+    steps = (
+        SetupStep(msg("Enter your association’s name"), "members.edit_association", association is not None),
+        _build_officer_step(session, act),
+        # A letter needs no postal address, so an association that sends without one is not asked again.
+        SetupStep(
+            msg("Add a postal address to your letterhead"),
+            "members.edit_association",
+            has_address or has_sent,
+            msg("Skip this if your Word file has it. You can confirm it after the upload."),
+        ),
+        *(() if has_mail_server is None else (mail_step,)),
+        SetupStep(
+            msg("Invite a second administrator"),
+            "members.invite_staff",
+            len(members.list_active_seats(session, None, Role.administrator)) > 1,
+            msg("They can restore your access if you are locked out."),
+            is_optional=True,
+            query={"role": Role.administrator.value},
+        ),
+        SetupStep(
+            msg("Send your first letter"),
+            "sending.new",
+            has_sent,
+            msg("You can first import and invite companies under “Members”. This is optional."),
+        ),
+    )
+    return () if all(step.is_done or step.is_optional for step in steps) else steps
+
+
+def _build_officer_step(session: Session, act: Actor) -> SetupStep:
+    title = msg("Choose who countersigns")
+    if members.list_active_seats(session, None, Role.officer):
+        return SetupStep(title, "members.officer", is_done=True)
+    for invitation in list_invited_officers(session):
+        if not invitation.expired(act.at):
+            note = msg("Waiting for %(email)s to accept the invitation.", email=invitation.email)
+            return SetupStep(title, "members.association", is_done=False, note=note)
+    return SetupStep(title, "members.officer", is_done=False)

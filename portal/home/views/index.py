@@ -1,0 +1,115 @@
+"""The home pages and the calendar download."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from flask import Response, redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+from flask_login import current_user
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.paths import format_command
+from portal.core.permissions import Permission
+from portal.correspondence.views.base import get_association_date
+from portal.home import getting_started, ical, letter_list
+from portal.home.member_letters import list_member_letters
+from portal.home.views.base import bp
+from portal.letters import service as letters
+from portal.letters.views.letters import VerifyForm
+from portal.members import service as members
+from portal.signoffs.requests import mailbox
+from portal.status import todo
+from portal.web.access import public, route
+from portal.web.components.tables import get_page_bounds
+from portal.web.context import current_actor, get_signed_in_user
+from portal.web.hooks import get_hooks
+from portal.web.installation import current_settings
+from portal.web.parameters import get_int_parameter
+
+_LETTERS_PER_PAGE: Final = 20
+
+
+@public(bp, "/")
+def index() -> ResponseReturnValue:
+    """Show the home page for an anonymous user, a member or staff.
+
+    With ``?sign_in``, an anonymous user is asked to sign in first.
+    """
+    act = current_actor()
+    if not current_user.is_authenticated and "sign_in" in request.args:
+        return redirect(url_for("identity.sign_in", next=url_for("home.index")), 303)
+    if not current_user.is_authenticated:
+        public_letters = db.fetch(letters.list_current_letters, limit=5)
+        return render_template(
+            "home/anonymous.html",
+            letters=public_letters,
+            form=VerifyForm(),
+            needs_setup=not public_letters and db.read(members.needs_setup, act),
+            format_command=format_command,
+        )
+    user = get_signed_in_user()
+    if user.seat_id is None and not user.is_mailbox_session:
+        return redirect(url_for("members.seats"), 303)
+    if user.needs_second_factor:
+        return redirect(url_for("identity.second_factor", next=url_for("home.index")), 303)
+    return _render_letters(act) if act.is_staff else _render_member_letters(act)
+
+
+def _render_member_letters(act: Actor) -> str:
+    user = get_signed_in_user()
+    roles = db.read(mailbox.list_roles, act, token=user.token)
+    rows = db.read(list_member_letters, act, [mailbox.act_as(act, role) for role in roles])
+    return render_template(
+        "home/member.html",
+        waiting=[row for row in rows if row.task],
+        issued=[row for row in rows if row.download],
+        others=[row for row in rows if not (row.task or row.download)],
+        has_several_companies=any(row.company != rows[0].company for row in rows),
+        lacks_authority=user.seat_id is not None and not (act.roles or act.has_left),
+        has_left=act.has_left,
+        invitations=db.read(members.list_invitations_needing_action, act)
+        if act.roles and not act.has_left
+        else (),
+    )
+
+
+def _render_letters(act: Actor) -> str:
+    campaign_ids = db.read(letter_list.list_campaign_ids, act)
+    page, pages, offset = get_page_bounds(len(campaign_ids), get_int_parameter("page", 1), _LETTERS_PER_PAGE)
+    rows = db.read(
+        letter_list.load_rows,
+        act,
+        campaign_ids[offset : offset + _LETTERS_PER_PAGE],
+        get_association_date(),
+        with_rounds=False,
+    )
+    statuses = [row.status for row in rows]
+    return render_template(
+        "home/staff.html",
+        rows=rows,
+        page=page,
+        pages=pages,
+        setup_steps=page == 1
+        and db.read(getting_started.list_setup_steps, act, statuses, has_mail_server=_has_mail_server(act)),
+        elsewhere=db.read(todo.list_general_todos, act),
+        invitations=db.read(todo.list_invitation_todos, act),
+    )
+
+
+@route(bp, "/calendar.ics", Permission.desk_open)
+def calendar() -> ResponseReturnValue:
+    """Download the current deadlines as an iCalendar file (RFC 5545)."""
+    return Response(db.read(ical.build_deadline_calendar, current_actor()), mimetype="text/calendar")
+
+
+def _has_mail_server(act: Actor) -> bool | None:
+    """Return whether the saved mail server has worked, or None if the checklist should not ask for one.
+
+    A local installation does not need one, because it has the test inbox.
+    """
+    settings = current_settings()
+    if settings.shows_inbox or not settings.accepts_stored_mail or not act.may(Permission.association_govern):
+        return None
+    return get_hooks().has_stored_mail_server() and db.read(get_hooks().has_mail_worked, act)

@@ -1,0 +1,82 @@
+"""A letter's tabs: which of them it has, and where the Letter tab leads."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import sqlalchemy as sa
+from flask import redirect, request, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.permissions import Permission
+from portal.correspondence.entries import select_any_note
+from portal.drafting import service as drafting
+from portal.drafting.wizard.service import has_saved_answers
+from portal.evidence.service import select_any_exhibit
+from portal.home.member_letters import find_current_stage
+from portal.home.views.base import bp
+from portal.letters.register.queries import select_any_sealed_issue
+from portal.signoffs.requests.stage import Stage
+from portal.signoffs.rounds.queries import list_letter_rounds
+from portal.web.access import route
+from portal.web.context import current_actor
+
+
+@db.prepared_query
+def _query_optional_tabs(campaign_id: str) -> sa.Executable:
+    return sa.select(
+        select_any_sealed_issue(campaign_id).label("delivery"),
+        select_any_exhibit(campaign_id).label("exhibits"),
+        drafting.select_any_later_letter(campaign_id).label("related_letters"),
+        select_any_note(campaign_id).label("notes"),
+    )
+
+
+@bp.app_template_global()
+def optional_tabs(campaign_id: str) -> Any:
+    """Return which of its optional tabs the campaign has. The caller checks access."""
+    return db.fetch(_query_optional_tabs, campaign_id)[0]
+
+
+@bp.app_template_global("current_stage")
+def _find_current_stage(campaign_id: str) -> Stage | None:
+    return db.read(find_current_stage, current_actor(), campaign_id)
+
+
+def _redirect_to_member_page(campaign_id: str) -> ResponseReturnValue:
+    """Redirect to the company's current letter or its comments, or to the case if it has no letter."""
+    if (stage := _find_current_stage(campaign_id)) is None:
+        return redirect(url_for("campaigns.show", campaign_id=campaign_id), 303)
+    endpoint = "drafting.discussion" if request.args.get("tab") == "comments" else "signoffs.letter"
+    return redirect(url_for(endpoint, letter_id=stage.letter_id), 303)
+
+
+@route(bp, "/campaigns/<campaign_id>/letter", Permission.letter_read)
+def letter(campaign_id: str) -> ResponseReturnValue:
+    """Redirect to the text of the campaign's letter, or to the list unless there is exactly one.
+
+    Supplements do not count: they have the original's text. A member goes to its own page for the case.
+    A paused questionnaire takes the place of the first letter.
+    """
+    act = current_actor()
+    if not act.is_staff:
+        return _redirect_to_member_page(campaign_id)
+    letters = db.read(drafting.list_letters, act, campaign_id=campaign_id)
+    letters = tuple(view for view in letters if not view.supplements)
+    if not letters and act.may(Permission.letter_create) and db.fetch(has_saved_answers, campaign_id):
+        return redirect(url_for("drafting.brief", campaign_id=campaign_id), 303)
+    if len(letters) != 1:
+        return redirect(url_for("drafting.letters", campaign_id=campaign_id), 303)
+    [only_letter] = letters
+    reads_draft = (
+        act.may(Permission.countersignature_place)
+        and not act.may(Permission.text_edit)
+        and not any(view.leads_to_letter for view in db.fetch(list_letter_rounds, only_letter.id))
+    )
+    if only_letter.latest is not None and not reads_draft:
+        return redirect(url_for("drafting.revision", revision_id=only_letter.latest.id), 303)
+    can_edit = act.may(Permission.text_edit) and only_letter.abandoned_at is None
+    return redirect(
+        url_for("drafting.edit" if can_edit else "drafting.letter", letter_id=only_letter.id), 303
+    )

@@ -1,0 +1,184 @@
+"""Change a company's people and pass their letters on, in one transaction.
+
+`portal.members.people.service` checks the permission and ends the access.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass, replace
+
+from sqlalchemy.orm import Session
+
+from portal.campaigns.member_merge import lock_member_campaigns
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import FieldError, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.identity.people.email_addresses import address_key
+from portal.members.authority_rules import is_same_person_name
+from portal.members.invitations.contacts import has_contact_invitation, invite_corrected_contact
+from portal.members.invitations.joining import has_joined
+from portal.members.member_merge import list_company_ids
+from portal.members.people import service as people
+from portal.members.people.access import needs_step_up, remove_account
+from portal.members.people.colleagues import CompanyPerson, list_colleagues
+from portal.members.people.replacement import AccountChoice, retire_signer
+from portal.members.people.signers import find_company_signer
+from portal.members.registry.service import enqueue_rename_job
+from portal.people.listing import PersonEntry, list_people
+from portal.signoffs.requests import holders, overview, succession
+from portal.signoffs.requests.endings import settle_ending, settle_leavers
+
+
+@dataclass(frozen=True)
+class Passing:
+    """The cases to pass on. ``about`` is the binding of the step-up proof that changing roles needs."""
+
+    campaign_ids: Collection[str]
+    about: str
+    successor: CompanyPerson | None = None
+    removes_account: bool = False
+    """Whether staff also chose to end the former address's seat at the company."""
+    account_choice: AccountChoice | None = None
+
+
+def correct_person(
+    session: Session, act: Actor, *, member_id: str, entry_id: str, person: CompanyPerson, passing: Passing
+) -> None:
+    """Correct a person. If the address changes, the letters pass to it or to ``passing.successor``.
+
+    A contact's invitation is sent again, unless a letter is sent in its place.
+    """
+    entry, person = _lock_entry(session, act, member_id, entry_id), people.clean_person(person)
+    old, is_new_address = entry.person, address_key(person.email) != entry.key
+    is_someone_else = is_new_address and person.name != old.name
+    if is_someone_else and old.name and person.title == old.title:
+        person = replace(person, title="")  # The form showed the leaver's title.
+    if not is_someone_else:
+        passing = replace(passing, account_choice=None)
+    was_invited = entry.is_contact and (
+        has_contact_invitation(session, member_id) or has_joined(session, member_id)
+    )
+    people.correct_person(
+        session, act, member_id=member_id, email=old.email, person=person, about=passing.about
+    )
+    if not is_new_address:
+        holders.correct_details(session, member_id, old, person)
+        if person.name != old.name:
+            enqueue_rename_job(session, act, member_id)
+        return
+    _settle(session, act, member_id, entry, replace(passing, successor=passing.successor or person))
+    passed = [held for held in entry.cases if held.stage.campaign_id in passing.campaign_ids]
+    if was_invited and (passing.successor or not passed):
+        invite_corrected_contact(session, act, member_id=member_id, about=passing.about)
+
+
+def remove_person(session: Session, act: Actor, *, member_id: str, entry_id: str, passing: Passing) -> None:
+    """Remove a person. The successor, if any, gets the chosen letters, and a signer's place as well."""
+    entry = _lock_entry(session, act, member_id, entry_id)
+    successor = people.clean_person(passing.successor) if passing.successor else None
+    if successor and address_key(successor.email) == entry.key:
+        raise ValidationError([FieldError("email", msg("Enter a different email address."))])
+    people.remove_person(session, act, member_id=member_id, email=entry.person.email, about=passing.about)
+    if successor and entry.is_signer:
+        people.fill_vacancy(session, act, member_id=member_id, person=successor)
+    _settle(session, act, member_id, entry, replace(passing, successor=successor))
+
+
+def list_open_cases(
+    session: Session, act: Actor, *, member_id: str, email: str
+) -> dict[str, overview.SignerView]:
+    """Return the company's cases with an open letter whose signer is not *email*, by campaign id.
+
+    If the company's signer has or was offered an account, their closed cases are included, because they
+    would keep the account for those.
+    """
+    return _list_cases(session, act, member_id, CompanyPerson(email), find_company_signer(session, member_id))
+
+
+def _list_cases(
+    session: Session, act: Actor, member_id: str, person: CompanyPerson, former: CompanyPerson | None
+) -> dict[str, overview.SignerView]:
+    key = address_key(former.email) if former and needs_step_up(session, member_id, former.email) else None
+    stages = [stage for stage in holders.list_asked_stages(session, member_id) if stage.is_open(act.at)]
+    held = holders.list_held_cases(session, member_id, act.at)
+    stages += [one.stage for one in held if one.signs and address_key(one.person.email) == key]
+    cases: dict[str, overview.SignerView] = {}
+    for stage in stages:
+        if stage.campaign_id not in cases:
+            cases[stage.campaign_id] = overview.get_signer(
+                session, act, round_id=None, letter_id=stage.letter_id, member_id=stage.entry_id or member_id
+            )
+    return {
+        campaign_id: view
+        for campaign_id, view in cases.items()
+        if view.request is None
+        or address_key(view.request.email) != address_key(person.email)
+        or (view.request.name and person.name and not is_same_person_name(view.request.name, person.name))
+    }
+
+
+def choose_signer(
+    session: Session,
+    act: Actor,
+    *,
+    member_id: str,
+    person: CompanyPerson,
+    passing: Passing,
+    keep_copied: bool,
+) -> None:
+    """Make *person* the signer, also of the chosen letters. A colleague who had them stays copied."""
+    _lock_cases(session, act, member_id)
+    person, former = people.clean_person(person), find_company_signer(session, member_id)
+    people.choose_signer(session, act, member_id=member_id, person=person, keep_copied=keep_copied)
+    retire_signer(session, act, member_id, former, passing.account_choice)
+    copied = {address_key(one.email) for one in list_colleagues(session, [member_id]).get(member_id, ())}
+    for campaign_id, view in _list_cases(session, act, member_id, person, former).items():
+        # The person could otherwise sign under the name of the mailbox's former reader.
+        has_same_mailbox = view.request and address_key(view.request.email) == address_key(person.email)
+        if campaign_id in passing.campaign_ids or has_same_mailbox:
+            succession.replace_signers(
+                session,
+                act,
+                signers=[view],
+                member_id=view.stage.entry_id or member_id,
+                name=person.name,
+                email=person.email,
+                about=passing.about,
+                keep_copied=view.request is not None and address_key(view.request.email) in copied,
+                future_letters=False,
+            )
+    holders.correct_details(session, member_id, replace(person, title=""), person)
+    settle_leavers(session, act, member_id)
+
+
+def _lock_cases(session: Session, act: Actor, member_id: str) -> None:
+    """Lock the company's campaigns before its entry, in the same order as a merge."""
+    require_permission(act, Permission.member_edit)
+    lock_member_campaigns(session, member_ids=list_company_ids(session, member_id))
+
+
+def _lock_entry(session: Session, act: Actor, member_id: str, entry_id: str) -> PersonEntry:
+    _lock_cases(session, act, member_id)
+    for entry in list_people(session, act, member_id=member_id):
+        if entry.id == entry_id:
+            return entry
+    raise StaleDataError(msg("This person is no longer listed for the company."))
+
+
+def _settle(session: Session, act: Actor, member_id: str, entry: PersonEntry, passing: Passing) -> None:
+    if entry.is_signer:
+        retire_signer(session, act, member_id, entry.person, passing.account_choice)
+    if passing.removes_account:
+        remove_account(session, act, member_id, entry.person.email, about=passing.about)
+    settle_ending(
+        session,
+        act,
+        member_id=member_id,
+        email_key=entry.key,
+        successor=passing.successor,
+        campaign_ids=passing.campaign_ids,
+        about=passing.about,
+    )
+    settle_leavers(session, act, member_id)

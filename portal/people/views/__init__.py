@@ -1,0 +1,6 @@
+"""A company's page, changes to its people, and merging. Importing a module adds its routes to the blueprint."""
+
+from portal.people.views import changes, company, member_merge
+from portal.people.views.base import bp
+
+__all__ = ["bp", "changes", "company", "member_merge"]

@@ -1,0 +1,79 @@
+"""A company's page. It is here, above the members package, because it lists signature requests."""
+
+from __future__ import annotations
+
+from flask import redirect, render_template, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.permissions import Permission
+from portal.identity.people.email_addresses import address_key
+from portal.members import service as members
+from portal.members.invitations.overview import get_join_statuses
+from portal.members.invitations.revocation import can_join_without_account
+from portal.members.views.directory import get_allowed_actions
+from portal.people.listing import PersonEntry, list_former_people, list_people
+from portal.people.views.base import bp
+from portal.signoffs.requests.holders import UnissuedSignature, list_unissued_signatures
+from portal.web.access import route
+from portal.web.context import current_actor
+
+_RELATED_PAGES = (
+    (Permission.logo_edit, msg("Company logo"), "members.logo"),
+    (Permission.provider_read, msg("Company single sign-on"), "members.company_sign_in"),
+    (Permission.member_edit, msg("Affiliates"), "members.sisters"),
+    (Permission.member_merge, msg("Merge with another member"), "people.merge"),
+)
+
+
+@route(bp, "/members/<member_id>", Permission.seat_read)
+def show(member_id: str) -> ResponseReturnValue:
+    """Show a member's entry, people and invitations."""
+    act = current_actor()
+    current_id = db.read(members.resolve_merged_member, act, member_id=member_id)
+    if current_id != member_id and act.is_staff:
+        return redirect(url_for("people.show", member_id=current_id), 302)
+    member = db.read(members.get_member, act, member_id=member_id)
+    people = db.read(list_people, act, member_id=member_id)
+    status = db.read(get_join_statuses, act).get(member_id) if act.may(Permission.member_edit) else None
+    return render_template(
+        "people/company.html",
+        member=member,
+        people=people,
+        needs_invitation=status and status.offers_invitation,
+        is_strict=not db.fetch(can_join_without_account),
+        has_signer=any(entry.is_signer for entry in people),
+        former=db.read(list_former_people, act, member_id=member_id, current=people),
+        signatures=_list_signatures_to_review(act, member_id, people),
+        affiliates=db.read(members.list_affiliates, act, member_id=member_id),
+        earlier=db.read(members.list_merged_entries, act, member_id=member_id) if act.is_staff else (),
+        invitations=db.read(members.list_invitations, act, member_id=member_id),
+        related=_list_related_pages(act, member_id),
+        role_labels=members.ROLE_LABELS,
+        act=act,
+        can=get_allowed_actions() | {"void": act.may(Permission.approval_void)},
+    )
+
+
+def _list_signatures_to_review(
+    act: Actor, member_id: str, people: list[PersonEntry]
+) -> list[UnissuedSignature]:
+    """Return what removed addresses signed, unless they have been asked to sign again."""
+    if not act.is_staff:
+        return []
+    signing = {(entry.key, held.stage.campaign_id) for entry in people for held in entry.cases if held.signs}
+    return [
+        signature
+        for signature in db.fetch(list_unissued_signatures, member_id)
+        if signature.has_ended and (address_key(signature.email), signature.stage.campaign_id) not in signing
+    ]
+
+
+def _list_related_pages(act: Actor, member_id: str) -> list[tuple[LazyMessage, str]]:
+    return [
+        (label, url_for(endpoint, member_id=member_id))
+        for permission, label, endpoint in _RELATED_PAGES
+        if act.may(permission)
+    ]

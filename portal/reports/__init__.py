@@ -1,0 +1,1 @@
+"""A letter's Reports page: statistics and their charts."""

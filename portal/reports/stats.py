@@ -1,0 +1,176 @@
+"""Collect the statistics for a campaign's charts. The query count does not grow with the members."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+
+from sqlalchemy.orm import Session
+
+from portal.campaigns import service as campaigns
+from portal.campaigns.service import CampaignView, Participant
+from portal.core.actor import Actor, require_permission
+from portal.core.permissions import Permission
+from portal.correspondence import service as correspondence
+from portal.correspondence.chronology import iter_letter_events
+from portal.drafting import service as drafting
+from portal.letters import timeline
+from portal.letters.timeline import CampaignEvent
+from portal.members import service as members
+from portal.members.member_merge import map_merged_ids
+from portal.signoffs import service as signoffs
+from portal.signoffs import tally
+from portal.signoffs.quorum.evaluation import Verdict
+from portal.status import progress
+from portal.status.answers import LastAnswer, list_last_answers
+from portal.works import stats
+from portal.works.stats import WorksStatistics
+
+
+@dataclass(frozen=True)
+class CategoryCounts:
+    """A category's member counts: approved, answered otherwise, unanswered and not taking part (``out``)."""
+
+    category: str
+    approved: int
+    other: int
+    unanswered: int
+    out: int
+
+    @property
+    def parts(self) -> tuple[int, int, int, int]:
+        return self.approved, self.other, self.unanswered, self.out
+
+
+@dataclass(frozen=True)
+class VoteStats:
+    """The campaign's current round and its tally. ``best`` assumes that all remaining members approve.
+
+    On Reports, ``approvals`` continues after issue, and ``asked`` includes the members that were asked late.
+    """
+
+    round: signoffs.RoundView
+    verdict: Verdict
+    best: Verdict
+    approvals: tuple[tuple[datetime, int], ...]
+    asked: int = 0
+
+
+@dataclass(frozen=True)
+class CampaignStats:
+    """The statistics of a campaign.
+
+    ``bases`` counts the participating members by country. ``reached`` holds the start time of each stage that
+    the campaign has been in. ``happenings`` are the events on its timeline.
+    """
+
+    campaign: CampaignView
+    letter: drafting.LetterView | None
+    vote: VoteStats | None
+    categories: tuple[CategoryCounts, ...]
+    works: WorksStatistics
+    bases: Mapping[str, int]
+    reached: Mapping[str, datetime]
+    happenings: tuple[CampaignEvent, ...]
+    supporters: int = 0
+
+
+def collect_campaign_stats(session: Session, act: Actor, campaign_id: str) -> CampaignStats:
+    """Return the data for all of a campaign's charts, for staff. Raises `NotFound`.
+
+    The answers are to the letter that Status shows, with its supplements. The quorum is the letter's own.
+    """
+    require_permission(act, Permission.board_read)
+    status = progress.get_campaign_status(session, act, campaign_id, with_asked=False)
+    campaign, everyone = status.campaign, list_last_answers(session, act, status)
+    answers = [answer for answer in everyone if not answer.line.is_supporter]
+    rounds = signoffs.list_campaign_rounds(session, act, campaign_id=campaign_id)
+    participants = campaigns.list_participants(session, campaign_id)
+    registry = {
+        member.member_id: member
+        for member in members.roll_members(session, [member.member_id for member in participants])
+    }
+    country_counts = Counter(
+        registry[participant.member_id].country
+        for participant in participants
+        if participant.state == "joined" and registry[participant.member_id].country
+    )
+    stage_starts = timeline.get_stage_start_times(session, act, campaign)
+    return CampaignStats(
+        campaign=campaign,
+        letter=status.letter,
+        vote=_add_late_changes(get_vote_stats(session, act, status.round), answers) if status.round else None,
+        categories=_count_by_category(session, participants, registry, answers),
+        works=stats.campaign_works_stats(session, campaign_id),
+        bases={country: n for country, n in country_counts.items() if country},
+        reached=stage_starts,
+        happenings=_list_events(session, act, campaign, participants, rounds),
+        supporters=sum(answer.line.is_supporter and answer.group == "approved" for answer in everyone),
+    )
+
+
+def get_vote_stats(session: Session, act: Actor, round_: signoffs.RoundView) -> VoteStats:
+    """Return a round's tally and its approvals over time. The caller must check access."""
+    _, best_case = tally.evaluate_prospects(session, round_.id, act.at)
+    verdict = tally.get_displayed_verdict(session, round_, act.at)
+    return VoteStats(round_, verdict, best_case, tally.get_approval_timeline(session, round_.id, act.at))
+
+
+def _add_late_changes(vote: VoteStats, answers: Sequence[LastAnswer]) -> VoteStats:
+    """Continue the approvals with the late signatures that count, and the withdrawals from the letter."""
+    changes = [
+        (answer.signoff.at, 1 if answer.is_late else -1)
+        for answer in answers
+        if answer.signoff
+        and (answer.group == "approved" if answer.is_late else answer.signoff.is_after_numbering)
+    ]
+    points = list(vote.approvals)
+    for at, change in sorted(changes):
+        points.append((at, (points[-1][1] if points else 0) + change))
+    return replace(vote, approvals=tuple(points), asked=len(answers))
+
+
+def _count_by_category(
+    session: Session,
+    participants: Iterable[Participant],
+    registry: Mapping[str, members.RollMember],
+    answers: Sequence[LastAnswer],
+) -> tuple[CategoryCounts, ...]:
+    """Count the invited members by their category on the roll, else in the registry. Largest first."""
+    counts: dict[str, Counter[str]] = {}
+    for answer in answers:
+        category = answer.line.category or registry[answer.line.member_id].category
+        counts.setdefault(category, Counter())[answer.group] += 1
+    merged = map_merged_ids(session)
+    asked_ids = {merged.get(answer.line.member_id, answer.line.member_id) for answer in answers}
+    for participant in participants:
+        if merged.get(participant.member_id, participant.member_id) not in asked_ids:
+            group = "out" if answers or participant.state in {"declined", "left"} else "unanswered"
+            counts.setdefault(registry[participant.member_id].category, Counter())[group] += 1
+    lines = [
+        CategoryCounts(category, counter["approved"], counter["other"], counter["unanswered"], counter["out"])
+        for category, counter in counts.items()
+    ]
+    return tuple(sorted(lines, key=lambda line: (-sum(line.parts), line.category)))
+
+
+# --- Timeline ---
+
+
+def _list_events(
+    session: Session,
+    act: Actor,
+    campaign: CampaignView,
+    participants: Iterable[Participant],
+    rounds: Iterable[signoffs.RoundView],
+) -> tuple[CampaignEvent, ...]:
+    events = timeline.list_campaign_events(session, act, campaign, participants, rounds, timeline.PAGE_LABELS)
+    for entry in correspondence.get_correspondence(session, act, campaign_id=campaign.id).issues:
+        events += (
+            CampaignEvent(event.at, event.message)
+            for event in iter_letter_events(entry)
+            if not event.void_reason
+        )
+    return tuple(sorted(events, key=lambda event: event.at))

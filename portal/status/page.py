@@ -1,0 +1,139 @@
+"""Collect what a letter's Status page shows above and below its table of companies."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import date
+from itertools import takewhile
+
+from sqlalchemy.orm import Session
+
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor
+from portal.drafting import service as drafting
+from portal.letters.dto import IssueView
+from portal.letters.service import list_campaign_issues
+from portal.members import service as members
+from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.overview import RoundOverview, get_round_overview
+from portal.status import progress, todo
+from portal.status.progress import CampaignStatus
+from portal.status.todo import CampaignTodos
+
+
+@dataclass(frozen=True)
+class StatusPage:
+    """A letter's status. ``signing`` is None unless the page is about ``status.round``."""
+
+    status: CampaignStatus
+    todos: CampaignTodos
+    invitations: tuple[members.InvitationView, ...]
+    """The invitations of the letter's companies that need attention."""
+    signing: RoundOverview | None
+    is_outdated: bool
+    """Whether the letter has been sent again since this round, for signature or for comments."""
+    invited_officers: tuple[members.InvitationView, ...] = ()
+    has_offline_answers: bool = False
+    earlier_issues: tuple[IssueView, ...] = ()
+    """The case's letters that were issued before this one, without their supplements."""
+
+    @property
+    def mail_scope(self) -> tuple[str, ...]:
+        """The ids by which an email can refer to this letter."""
+        status = self.status
+        return tuple(part.id for part in (status.campaign, status.letter, status.issue) if part)
+
+    @property
+    def title(self) -> Mapping[str, str]:
+        """The campaign's title for its first letter. Later letters and supplements go by their subject."""
+        letter = self.status.letter
+        return letter.title if letter and letter.number > 1 else self.status.campaign.title
+
+    @property
+    def is_unsent(self) -> bool:
+        """Whether the page is about a letter, not a supplement, that has yet to be sent for signature."""
+        letter, is_draft = self.status.letter, self.status.stage in {"draft", "comments"}
+        return bool(letter and is_draft and not self.is_outdated and not letter.supplements)
+
+    @property
+    def has_other_rounds(self) -> bool:
+        """Whether the letter has a round besides any that the page shows."""
+        round_ = self.status.round
+        return round_ is not None and (round_.number > 1 or self.is_outdated or self.signing is None)
+
+    @property
+    def offers_simulation(self) -> bool:
+        """Whether the round is open under a rule that counts more than the number of signatures."""
+        round_ = self.status.round
+        if round_ is None or round_.state != "open":
+            return False
+        condition = round_.rule["condition"]
+        return condition["kind"] not in {"count", "share"} or condition.get("by") == "weight"
+
+    @property
+    def listed_todos(self) -> list[todo.TodoItem]:
+        """The items under "To do", without those that the summary of an approved letter covers."""
+        covered = (
+            ("works.show", "works.claims", "drafting.discussion") if self.status.stage == "approved" else ()
+        )
+        return (
+            [] if self.is_outdated else [item for item in self.todos.beside if item.endpoint not in covered]
+        )
+
+
+def get_status_page(session: Session, act: Actor, status: CampaignStatus, today: date) -> StatusPage:
+    """Return the page of a letter that is not, or no longer, in a round."""
+    todos = todo.get_campaign_todos(session, act, status, today)
+    return StatusPage(
+        status,
+        todos,
+        _list_invitation_tasks(session, act, status),
+        None,
+        is_outdated=False,
+        earlier_issues=_list_earlier_issues(session, status),
+    )
+
+
+def get_round_status_page(
+    session: Session, act: Actor, round_id: str, today: date, *, with_details: bool = True
+) -> StatusPage:
+    """Return the page of a letter in one of its rounds. Raises `NotFound`."""
+    round_ = signoffs.get_round(session, act, round_id=round_id)
+    campaign = campaigns.get_campaign(session, act, round_.campaign_id)
+    letter = drafting.load_letter(session, round_.letter_id)
+    status = progress.get_letter_status(session, act, campaign, letter, round_)
+    latest = signoffs.list_letter_rounds(session, letter.id)[0]
+    return StatusPage(
+        status,
+        todo.get_campaign_todos(session, act, status, today),
+        _list_invitation_tasks(session, act, status),
+        get_round_overview(session, act, round_, with_details=with_details),
+        is_outdated=latest.id != round_id or status.circulation is not None,
+        invited_officers=todo.list_awaited_officers(session, status),
+        has_offline_answers=todo.has_offline_answers(session, round_),
+        earlier_issues=_list_earlier_issues(session, status),
+    )
+
+
+def _list_earlier_issues(session: Session, status: CampaignStatus) -> tuple[IssueView, ...]:
+    letter = status.letter
+    if letter is None or letter.number == 1 or letter.supplements:
+        return ()
+    issues = list_campaign_issues(session, letter.campaign_id)
+    earlier = takewhile(lambda issue: issue.letter_id != letter.id, issues)
+    return tuple(issue for issue in earlier if not issue.supplements)
+
+
+def _list_invitation_tasks(
+    session: Session, act: Actor, status: CampaignStatus
+) -> tuple[members.InvitationView, ...]:
+    # Once the letter has gone out, its own emails show which addresses work. Joining is optional.
+    is_sent = status.round or status.circulation
+    invitations = [
+        invitation
+        for invitation in todo.list_invitation_todos(session, act)
+        if invitation.roles or not (is_sent and invitation.undelivered)
+    ]
+    member_ids = set(progress.list_board_member_ids(session, act, status.campaign.id) if invitations else ())
+    return tuple(invitation for invitation in invitations if invitation.member_id in member_ids)

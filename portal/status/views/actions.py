@@ -1,0 +1,205 @@
+"""The staff's actions on a round that show their errors on Status."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import wraps
+
+from flask import redirect, request, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.errors import Conflict, NotFound, PortalError
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
+from portal.core.permissions import Permission
+from portal.signoffs import service
+from portal.signoffs.corrections import edits
+from portal.signoffs.forms.answers import (
+    CancelRoundForm,
+    ReminderForm,
+    ReservationAnswerForm,
+)
+from portal.signoffs.requests import overview
+from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds import reminders
+from portal.signoffs.rounds.closing import end_paused_round
+from portal.signoffs.service import Visibility
+from portal.signoffs.views.base import (
+    bp,
+)
+from portal.signoffs.views.signers import return_to_status
+from portal.status.views.page import render_round_page
+from portal.web.access import route
+from portal.web.context import current_actor
+from portal.web.form_errors import to_form_errors
+from portal.web.mail_notices import describe_sending
+from portal.web.responses import flash_and_redirect, flash_problem
+
+
+def shows_errors_on_status(view: Callable[..., ResponseReturnValue]) -> Callable[..., ResponseReturnValue]:
+    """Make an action on a round respond to a `PortalError`, except `NotFound`, with Status and the error."""
+
+    @wraps(view)
+    def wrapper(round_id: str, **arguments: str) -> ResponseReturnValue:
+        try:
+            return view(round_id, **arguments)
+        except NotFound:
+            raise
+        except PortalError as error:
+            return render_round_page(current_actor(), round_id, to_form_errors(error))
+
+    return wrapper
+
+
+@route(bp, "/rounds/<round_id>/close", Permission.round_close, methods=("POST",))
+@shows_errors_on_status
+def close(round_id: str) -> ResponseReturnValue:
+    """Close the round early as carried or, if ``end`` is posted, end it after a missed deadline."""
+    act = current_actor()
+    if "end" in request.form:
+        view = db.run(end_paused_round, act, round_id=round_id)
+    else:
+        answers_checked = "answers_checked" in request.form
+        view = db.run(service.close_round, act, round_id=round_id, answers_checked=answers_checked)
+    return flash_and_redirect(_describe_closed_state(view.state), "status.show", round_id=round_id)
+
+
+def _describe_closed_state(state: str) -> LazyMessage:
+    return {
+        "carried": msg("Signing closed. The letter is ready to countersign."),
+        "open": msg("The deadline has passed. Extend it or end signing."),
+        "lapsed": msg("The quorum was not met by the deadline."),
+    }.get(state, msg("Signing has ended."))
+
+
+@route(bp, "/rounds/<round_id>/cancel", Permission.round_cancel, methods=("POST",))
+@shows_errors_on_status
+def cancel(round_id: str) -> ResponseReturnValue:
+    """Cancel the round."""
+    act, form = current_actor(), CancelRoundForm()
+    db.run(service.cancel_round, act, round_id=round_id, reason=form.reason.data or "")
+    return flash_and_redirect(
+        msg("Signing cancelled. Members will be notified."), "status.show", round_id=round_id
+    )
+
+
+@route(
+    bp,
+    "/rounds/<round_id>/reservations/<reservation_id>/answer",
+    Permission.reservation_answer,
+    methods=("POST",),
+)
+@shows_errors_on_status
+def answer(round_id: str, reservation_id: str) -> ResponseReturnValue:
+    """Answer a reservation."""
+    act, form = current_actor(), ReservationAnswerForm()
+    db.run(
+        service.answer_reservation,
+        act,
+        reservation_id=reservation_id,
+        answer=form.answer.data or "",
+        round_id=round_id,
+    )
+    return flash_and_redirect(msg("Reply sent to the member."), "status.show", round_id=round_id)
+
+
+@route(bp, "/rounds/<round_id>/visibility", Permission.round_change, methods=("POST",))
+@shows_errors_on_status
+def tighten(round_id: str) -> ResponseReturnValue:
+    """Restrict what members can see of each other."""
+    act, requested = current_actor(), request.form.get("visibility", "")
+    db.run(
+        service.restrict_visibility,
+        act,
+        round_id=round_id,
+        visibility=Visibility(requested) if requested in set(Visibility) else Visibility.nothing,
+    )
+    return flash_and_redirect(
+        msg("Members can now see less about each other."), "status.show", round_id=round_id
+    )
+
+
+@route(bp, "/rounds/<round_id>/reminders", Permission.round_remind, methods=("POST",))
+@shows_errors_on_status
+def remind(round_id: str) -> ResponseReturnValue:
+    """Remind the selected members or, if ``all`` is posted, every member that has not answered."""
+    act, selected = current_actor(), request.form.getlist("member")
+    db.read(service.get_round, act, round_id=round_id)  # 404 for an unknown round.
+    if not selected and not request.form.get("all"):
+        message: LazyMessage = msg("Select at least one member to remind.")
+    else:
+        text = ReminderForm().message.data
+        result = reminders.send_manual_reminders(
+            act, round_id=round_id, member_ids=selected or None, message=text
+        )
+        message = _summarize_reminders(result)
+        if text and not result.sent:
+            raise Conflict(message)  # Status then keeps the text.
+    return flash_and_redirect(message, "status.show", round_id=round_id)
+
+
+def _summarize_reminders(result: reminders.ReminderResult) -> LazyMessage:
+    """Summarize how many companies were reminded and why others were skipped."""
+    recent, at_limit, no_recipient = result.recent, result.spent, result.alone
+    summary = describe_sending(
+        msg_plural("Reminder sent to %(n)s company.", "Reminders sent to %(n)s companies.", result.sent)
+    )
+    details = (
+        (
+            recent,
+            msg_plural(
+                "%(n)s company was skipped because it was reminded in the last 24 hours.",
+                "%(n)s companies were skipped because they were reminded in the last 24 hours.",
+                recent,
+            ),
+        ),
+        (
+            at_limit,
+            msg_plural(
+                "%(n)s company was skipped because it has reached the reminder limit.",
+                "%(n)s companies were skipped because they have reached the reminder limit.",
+                at_limit,
+            ),
+        ),
+        (
+            no_recipient,
+            msg_plural(
+                "%(n)s company was skipped because it has no signer who can sign.",
+                "%(n)s companies were skipped because they have no signer who can sign.",
+                no_recipient,
+            ),
+        ),
+    )
+    for detail in (detail for count, detail in details if count):
+        summary = msg("%(first)s %(second)s", first=summary, second=detail)
+    return summary
+
+
+@route(bp, "/rounds/<round_id>/edits/discard", Permission.text_edit, methods=("POST",))
+@shows_errors_on_status
+def discard_edits(round_id: str) -> ResponseReturnValue:
+    """Discard the changes that were saved during the vote but never sent."""
+    act = current_actor()
+    view = db.read(service.get_round, act, round_id=round_id)
+    db.run(edits.discard_edit, act, letter_id=view.letter_id, shown=request.form.get("shown", ""))
+    return flash_and_redirect(msg("Changes discarded."), "status.show", round_id=round_id)
+
+
+@route(bp, "/drafts/<letter_id>/signers/<member_id>/resend", Permission.round_remind, methods=("POST",))
+@route(bp, "/rounds/<round_id>/signers/<member_id>/resend", Permission.round_remind, methods=("POST",))
+def resend(
+    round_id: str | None = None, member_id: str = "", letter_id: str | None = None
+) -> ResponseReturnValue:
+    """End the signer's links and sessions, and send a new link, for example if one was forwarded."""
+    act = current_actor()
+    stage = db.read(
+        overview.get_signer, act, round_id=round_id, letter_id=letter_id, member_id=member_id
+    ).stage
+    try:
+        db.run(requests.resend_request, act, letter_id=stage.letter_id, member_id=member_id)
+    except Conflict as error:
+        if stage.round is None:
+            flash_problem(error.sentence)
+            return redirect(url_for("desk.status", campaign_id=stage.campaign_id), 303)
+        return render_round_page(act, stage.round.id, to_form_errors(error))
+    return return_to_status(stage, msg("A new link is on its way. Earlier links no longer work."))

@@ -1,0 +1,134 @@
+"""The staff's list of letters."""
+
+import re
+from dataclasses import replace
+from datetime import date
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.digest import digest_of
+from portal.core.ids import new_id
+from portal.correspondence import service as correspondence
+from portal.correspondence.models import DeliveryChannel
+from portal.drafting.follow_ups import create_follow_up_letter
+from portal.drafting.text.document import Document
+from portal.home import letter_list
+from portal.home.views import index as home
+from portal.signoffs import service as signoffs
+from tests.application.html_checks import page, text_of
+from tests.bench.query_counter import count_queries
+from tests.correspondence.conftest import app_and_letter
+from tests.signoffs.scenario import build_scenario, create_test_campaign
+from tests.support.sessions import client_for
+
+pytestmark = pytest.mark.variation
+
+__all__ = ["app_and_letter"]
+
+
+def add_campaign(staff, title):
+    return db.run(
+        campaigns.create_campaign, staff, title={"en": title}, summary={}, addressee={"names": {"en": "Labs"}}
+    )
+
+
+def list_rows(client, path="/"):
+    return [text_of(row) for row in page(client.get(path).text).iterfind(".//ul[@class='letters']/li")]
+
+
+def test_row_shows_stage_progress_and_one_button(app):
+    scenario = build_scenario(3)
+    scenario.submissions.clear()
+    scenario.open("2/3")
+    scenario.sign(0)
+    add_campaign(scenario.staff, "Harbour fees")
+    staff = client_for(app, scenario.staff.person_id)
+    draft, signing = sorted(list_rows(staff), reverse=True)
+    assert re.search("Harbour fees.*Labs.*Draft.*Write letter", draft)
+    assert re.search("Out for signature.*1 of 3 signed.*Quorum: 2", signing)
+    assert "View status" not in draft
+    assert signing.endswith("View status")
+
+
+def test_discarded_letter_is_not_listed_and_queries_are_bounded_by_page(app, monkeypatch):
+    monkeypatch.setattr(home, "_LETTERS_PER_PAGE", 1)
+    scenario = build_scenario(2)
+    staff = client_for(app, scenario.staff.person_id)
+    list_rows(staff)  # The first request of a session runs additional statements.
+    with count_queries() as one_letter:
+        list_rows(staff)
+    _, letter_id = db.run(create_test_campaign, scenario.staff, member_ids=[])
+    assert "page=2" in staff.get("/").text
+    db.run(signoffs.abandon_letter, scenario.staff, letter_id=letter_id)
+    with count_queries() as two_letters:
+        [first] = list_rows(staff)
+    assert "Discarded" not in first
+    assert "page=2" not in staff.get("/").text
+    assert two_letters.statements == one_letter.statements
+
+
+@pytest.mark.integration
+def test_issued_letter_is_finished_once_it_is_delivered(app_and_letter):
+    app, letter = app_and_letter
+    staff = client_for(app, letter.scenario.staff.person_id)
+    assert "No pending tasks" not in staff.get("/").text
+    act = letter.scenario.staff
+    delivery = letter.run(correspondence.prepare_delivery, channel=DeliveryChannel.courier, to_text="Labs")
+    db.run(correspondence.dispatch_delivery, act, delivery_id=delivery.id, at=act.at, tracking="123-456")
+    assert letter.letter.reference in staff.get("/").text.partition("No pending tasks")[2]
+
+
+@pytest.mark.integration
+def test_row_names_the_follow_up_whose_state_it_shows(app_and_letter):
+    app, letter = app_and_letter
+    staff, text = letter.scenario.staff, Document(("en",), "en", {"en": "Follow-up: fees"}, {"en": ()})
+    db.run(create_follow_up_letter, staff, letter_id=letter.letter.letter_id, text=text)
+    (row,) = list_rows(client_for(app, staff.person_id))
+    assert re.search("Follow-up: fees.*Draft", row)
+
+
+def copy_issued_letter(session, _act, issue, number):
+    """Copy an issued letter's rows into a new campaign, which is much faster than sealing another."""
+    ids = {key: new_id() for key in (issue.campaign_id, issue.letter_id, issue.round_id, issue.id)}
+    for name in ("campaign", "letter", "round", "letter_issue", "letter_edition"):
+        table = db.Base.metadata.tables[name]
+        for row in (
+            session.execute(sa.select(table).where(table.primary_key.columns[0].in_(ids))).mappings().all()
+        ):
+            values = {key: ids.get(str(value), value) for key, value in row.items()}
+            unique = {"reference": f"COPY-{number}", "file_digest": digest_of(new_id())}
+            session.execute(
+                table.insert().values(values | {key: unique[key] for key in unique if key in row})
+            )
+
+
+@pytest.mark.integration
+def test_twenty_issued_letters_take_as_many_statements_as_two(app_and_letter):
+    app, letter = app_and_letter
+    staff, counts = client_for(app, letter.scenario.staff.person_id), []
+    for numbers in ([2], range(3, 21)):
+        for number in numbers:
+            db.run(copy_issued_letter, letter.scenario.staff, issue=letter.letter, number=number)
+        list_rows(staff)  # The first request of a session runs additional statements.
+        with count_queries() as queries:
+            rows = list_rows(staff)
+        assert sum(" signatories" in row and "Send to recipient" in row for row in rows) == numbers[-1]
+        counts.append(queries.statements)
+    assert counts[0] == counts[1] <= 29
+
+
+@pytest.mark.integration
+def test_issued_letter_has_the_same_tasks_when_loaded_with_others(app_and_letter):
+    _, letter = app_and_letter
+    arguments = (letter.scenario.staff, [letter.letter.campaign_id], date(2099, 1, 1))
+    [alone] = db.read(letter_list.load_rows, *arguments)
+    [together] = db.read(letter_list.load_rows, *arguments, with_rounds=False)
+    assert alone.tasks
+    assert (together.tasks, together.total, together.status.issue) == (
+        alone.tasks,
+        alone.total,
+        replace(alone.status.issue, editions=alone.status.issue.editions[:1]),
+    )
