@@ -61,7 +61,7 @@ from portal.signoffs.requests.officer_companies import find_own_member_ids
 from portal.signoffs.requests.removed_users import revoke_user_requests
 from portal.signoffs.rounds.preflight import PlannedLetter, configure_preflight
 from portal.signoffs.rounds.readiness import SealFacts
-from portal.signoffs.schedule.list_summary import list_receipt_titles
+from portal.signoffs.signed_works.list_summary import list_receipt_titles
 from portal.signoffs.views import link_auth
 from portal.web import code_sessions
 from portal.web.context import SignedInUser, is_polling_request

@@ -52,7 +52,7 @@ _JAPANESE_TERMS = (
     ("提示", "(?<!非)(?<!書簡の)公開(?!版)", r"revision|\bdraft (published|cannot|saved|has been saved)"),
 )
 """Each term, a pattern for its variants, and a pattern for the English messages in which they are wrong."""
-_FROZEN_WORDING = "portal/signoffs/receipts/layout_v1_labels.py"
+_FROZEN_WORDING = "portal/signoffs/receipts/layouts/v1_labels.py"
 """The oldest receipts are verified against the catalogue's translations of this file's messages."""
 
 

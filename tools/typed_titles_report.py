@@ -3,7 +3,7 @@
 python -m tools.typed_titles_report
 """
 
-from portal.signoffs.schedule.typed_titles import is_doubtful, split_quoted_titles, strip_list_markers
+from portal.signoffs.signed_works.typed_titles import is_doubtful, split_quoted_titles, strip_list_markers
 from tools.datasets import TEST_DATA
 from tools.encoding_report import load_titles
 

@@ -2,7 +2,7 @@
 
 Version 4 drops the second name column if every member has one name, and uses Chinese and Korean glyph forms
 in the schedule too. Version 5 is a new design, with a signature block and the Japanese form
-(`portal.letters.pdf.v5`). Version 6 adds a legend, references, images, what follows the signature, statements
+(`portal.letters.pdf.parts`). Version 6 adds a legend, references, images, what follows the signature, statements
 and joint issuers. Version 7 starts in the recipient's language, and prints Japanese labels only in a letter
 that has a Japanese text. It also repeats legends on later pages and lists signatories down the columns.
 Version 8's certificate no longer implies that every signer at Standard assurance used a personal link.

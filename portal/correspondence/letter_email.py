@@ -49,7 +49,7 @@ from portal.letters.dto import EditionView, IssueView
 from portal.letters.file_names import build_file_name
 from portal.letters.installation import Installation
 from portal.letters.pdf.page_template import LayoutContext
-from portal.letters.pdf.v5.conventions import format_date, is_american
+from portal.letters.pdf.parts.conventions import format_date, is_american
 from portal.letters.record.editions import is_confidential
 from portal.letters.record.schema import EditionKind
 from portal.letters.register.addenda import LetterAddenda

@@ -45,7 +45,7 @@ from portal.rehearsal.import_notices import prefix_with_path
 from portal.rehearsal.inputs import ParsedList, RehearsalInput
 from portal.rehearsal.progress import ProgressReporter
 from portal.signoffs import service as signoffs
-from portal.signoffs import signatures
+from portal.signoffs.countersigning import signatures
 from portal.signoffs.quorum import evaluation
 from portal.tasks.service import list_own_tasks
 from portal.works.published_lists import service as published_lists

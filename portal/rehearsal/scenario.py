@@ -35,8 +35,8 @@ from portal.members import service as members
 from portal.notifications import headers
 from portal.rehearsal import inputs
 from portal.signoffs import service as signoffs
-from portal.signoffs import signatures
 from portal.signoffs.answers.entry import build_own_entry
+from portal.signoffs.countersigning import signatures
 from portal.works import service as works
 from portal.works.formats.spreadsheet import ReadResult
 from portal.works.published_lists.tasks import ListUpload, enqueue_check

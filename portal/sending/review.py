@@ -47,8 +47,8 @@ from portal.signoffs.rounds.roll import (
     parse_rule_for_roll,
 )
 from portal.signoffs.rounds.terms import RoundTerms
-from portal.signoffs.schedule.marks import describe_current_list
 from portal.signoffs.sign_on.lifecycle import count_lapsing_requests
+from portal.signoffs.signed_works.marks import describe_current_list
 from portal.works.published_lists.service import count_unanswered, count_unchecked
 from portal.works.published_lists.tasks import is_check_running
 from portal.works.service import get_latest_submissions

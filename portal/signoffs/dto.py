@@ -12,8 +12,8 @@ from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage
 from portal.drafting.text.document import Document
-from portal.signoffs.amendment_rules import AmendmentView
 from portal.signoffs.consents import Consents, Naming, covers_recipient
+from portal.signoffs.corrections.amendment_rules import AmendmentView
 from portal.signoffs.models import (
     APPROVALS,
     SUPPORTER_KIND,

@@ -23,8 +23,8 @@ from portal.signoffs.requests import dispatch, endings
 from portal.signoffs.rounds import closing, deadline_warning, progress, reminders
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.queries import list_unissued_rounds
-from portal.signoffs.schedule import confirmation
 from portal.signoffs.sign_on import announcements
+from portal.signoffs.signed_works import confirmation
 from portal.works import service as works
 
 

@@ -404,7 +404,7 @@ class SnapshotEvent(StrEnum):
 
 
 class RoundSnapshot(Base):
-    """What a round's schedule depended on at one moment (see `portal.signoffs.schedule.snapshots`)."""
+    """What a round's schedule depended on at one moment (see `portal.signoffs.signed_works.snapshots`)."""
 
     __tablename__ = "round_snapshot"
 

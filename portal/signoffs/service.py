@@ -20,7 +20,6 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.members import service as members
 from portal.signoffs import tally as signoff_tally
-from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.answers import history as answer_history
 from portal.signoffs.answers import merged_entries
 from portal.signoffs.answers.narrowing import get_narrowed_answers
@@ -33,7 +32,8 @@ from portal.signoffs.answers.preparation import (
 from portal.signoffs.answers.recording import build_receipt_view
 from portal.signoffs.answers.reservations import answer_reservation, lift_reservation
 from portal.signoffs.answers.service import submit_signoff, withdraw_signoff
-from portal.signoffs.countersign import (
+from portal.signoffs.corrections.amendment_rules import AnswerValidity
+from portal.signoffs.countersigning.service import (
     CountersignaturePreview,
     countersign_letter,
     preview_countersignature,
@@ -82,7 +82,7 @@ from portal.signoffs.rounds.reminders import get_reminder_history
 from portal.signoffs.rounds.signed_names import get_signed_roll
 from portal.signoffs.rounds.terms import RoundTerms
 from portal.signoffs.rounds.what_if import simulate_approvals
-from portal.signoffs.schedule.confirmation import find_unsigned_lists
+from portal.signoffs.signed_works.confirmation import find_unsigned_lists
 from portal.signoffs.tally import (
     current_signoffs,
     get_pending_approvals,

@@ -14,8 +14,14 @@ from sqlalchemy.orm import Session, aliased
 from portal import db
 from portal.core.actor import Actor
 from portal.core.i18n.messages import msg_plural
-from portal.signoffs import amendment_rules, consents, vote_groups
-from portal.signoffs.amendment_rules import AnswerTerms, AnswerValidity, get_answer_validity, map_repeats
+from portal.signoffs import consents, vote_groups
+from portal.signoffs.corrections import amendment_rules
+from portal.signoffs.corrections.amendment_rules import (
+    AnswerTerms,
+    AnswerValidity,
+    get_answer_validity,
+    map_repeats,
+)
 from portal.signoffs.corrections.models import Objection
 from portal.signoffs.corrections.recipient_only import find_lapsed, store_lapsed
 from portal.signoffs.dto import (
@@ -45,7 +51,7 @@ from portal.signoffs.quorum.evaluation import (
 from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.rounds.queries import build_round_view, get_round_row, list_amendments
 from portal.signoffs.rounds.signed_names import get_signed_roll
-from portal.signoffs.schedule import snapshots
+from portal.signoffs.signed_works import snapshots
 
 _MIN_TIME: Final = datetime.min.replace(tzinfo=UTC)
 

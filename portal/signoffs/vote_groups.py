@@ -16,7 +16,12 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session, aliased
 
 from portal import db
-from portal.signoffs.amendment_rules import AmendmentView, AnswerTerms, AnswerValidity, get_answer_validity
+from portal.signoffs.corrections.amendment_rules import (
+    AmendmentView,
+    AnswerTerms,
+    AnswerValidity,
+    get_answer_validity,
+)
 from portal.signoffs.corrections.models import Amendment, Objection
 from portal.signoffs.dto import get_vote_choice
 from portal.signoffs.models import (

@@ -15,7 +15,7 @@ from portal.core.permissions import Permission
 from portal.letters.signer_summary import find_letter_withdrawal
 from portal.members.member_merge import map_merged_ids
 from portal.signoffs import tally
-from portal.signoffs.amendment_rules import AnswerValidity
+from portal.signoffs.corrections.amendment_rules import AnswerValidity
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.quorum.evaluation import VoteChoice
 from portal.signoffs.rounds.earlier_signers import find_objectors

@@ -30,8 +30,8 @@ from portal.sending.drafts import list_continuing_signers, list_planned_signers
 from portal.sending.matching import get_name_keys
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
-from portal.signoffs.amendment_rules import list_amendments_since
 from portal.signoffs.answers.narrowing import narrow_signatures
+from portal.signoffs.corrections.amendment_rules import list_amendments_since
 from portal.signoffs.requests import overview
 from portal.signoffs.requests.obstacles import map_obstacles
 from portal.signoffs.requests.service import get_case_signers
@@ -39,8 +39,8 @@ from portal.signoffs.requests.signer_fields import list_status_details
 from portal.signoffs.rounds.earlier_signers import find_earlier_answers, find_objectors
 from portal.signoffs.rounds.outstanding import list_withdrawn_ids
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
-from portal.signoffs.schedule.confirmation import find_unsigned_lists
 from portal.signoffs.service import APPROVALS, Decision
+from portal.signoffs.signed_works.confirmation import find_unsigned_lists
 from portal.status import board_queries, filters, progress
 from portal.status.filters import rank_by_attention
 from portal.status.last_contact import NO_CONTACT, LastContact, Signer, get_last_contacts

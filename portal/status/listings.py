@@ -12,7 +12,7 @@ from portal.campaigns.choices import load_choices, narrow_consents
 from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.consents import fit_consents
 from portal.signoffs.dto import RoundView, SignoffView
-from portal.signoffs.schedule.snapshots import build_round_schedule, get_signed_submissions
+from portal.signoffs.signed_works.snapshots import build_round_schedule, get_signed_submissions
 from portal.status.answers import LastAnswer
 from portal.works.service import WorkListing, WorkRow
 

@@ -23,7 +23,7 @@ from portal.members.names import get_order_rule_for_language, sort_members
 from portal.members.registry.ordering import sort_ids_by_name
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
-from portal.signoffs.amendment_rules import AnswerValidity
+from portal.signoffs.corrections.amendment_rules import AnswerValidity
 from portal.signoffs.quorum.evaluation import Verdict, VoteChoice
 from portal.signoffs.requests.stage import Circulation, find_circulation
 from portal.signoffs.rounds.outstanding import list_withdrawn_ids

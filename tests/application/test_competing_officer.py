@@ -39,7 +39,7 @@ from portal.works.service import WorkListing, WorkRow
 from tests.application.test_withheld_list import read_content
 from tests.identity.pages import small_app
 from tests.signoffs.scenario import CONSENTS, build_scenario, start_of_minute
-from tests.signoffs.schedule.test_signed_works import submit
+from tests.signoffs.signed_works.test_signed_works import submit
 from tests.support.audit import inventory, readers
 from tests.support.audit.contents import read_emails
 from tests.support.scenarios.corrections import add_second_staff_user, confirm, propose

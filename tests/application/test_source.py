@@ -149,8 +149,8 @@ def test_only_listed_modules_interpolate_unescaped_text_into_regexes() -> None:
         "portal/drafting/text/sentences.py",
         "portal/works/matching/identity.py",
         "portal/works/published_lists/matching.py",
-        "portal/letters/pdf/v5/conventions.py",
-        "portal/letters/pdf/v5/letter_text.py",
+        "portal/letters/pdf/parts/conventions.py",
+        "portal/letters/pdf/parts/letter_text.py",
         "portal/lib/pdf/text/line_breaks.py",
         "portal/drafting/text/markup.py",
         "portal/drafting/text/inline.py",
@@ -164,7 +164,7 @@ def test_only_listed_modules_interpolate_unescaped_text_into_regexes() -> None:
         "portal/lib/tables/skipped_rows.py",
         "portal/lib/tables/values/dates.py",
         "portal/works/fields/territories.py",
-        "portal/signoffs/schedule/typed_titles.py",
+        "portal/signoffs/signed_works/typed_titles.py",
         "portal/drafting/readiness/consistency_checks.py",
     }
 

@@ -155,7 +155,7 @@ def test_japanese_uses_one_term_per_concept(other: str, term: str) -> None:
         ("Publish revision", "この版を公開", "templates/x.html", True),
         ("Publish letter", "書簡を公開", "templates/x.html", False),
         ("Receipt", "受領証", "templates/x.html", True),
-        ("Receipt", "受領証", "portal/signoffs/receipts/layout_v1_labels.py", False),
+        ("Receipt", "受領証", "portal/signoffs/receipts/layouts/v1_labels.py", False),
     ],
 )
 def test_vocabulary_check_reports_variants_of_japanese_terms(

@@ -23,7 +23,7 @@ from portal.works.service import WorkKind, WorkRow
 from tests.identity.pages import small_app
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.scenario import CONSENTS, build_scenario, start_of_minute
-from tests.signoffs.schedule.test_signed_works import submit
+from tests.signoffs.signed_works.test_signed_works import submit
 from tests.support.audit import inventory, readers
 from tests.support.audit.contents import read_emails
 from tests.support.sessions import client_for

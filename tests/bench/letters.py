@@ -18,7 +18,7 @@ from portal.core.digest import canonical_json
 from portal.letters.pdf import letter as pdf_letter
 from portal.letters.pdf.labels import format_western_date
 from portal.letters.pdf.page_template import LayoutContext
-from portal.letters.pdf.v5 import assembly
+from portal.letters.pdf.parts import assembly
 from portal.letters.record.schedule import read_schedule
 from portal.letters.record.schema import LAYOUT
 from portal.lib.pdf import tables

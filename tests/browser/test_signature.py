@@ -9,7 +9,7 @@ from werkzeug.serving import make_server
 
 from portal import db
 from portal.rehearsal.scenario import load_signature
-from portal.signoffs import signatures
+from portal.signoffs.countersigning import signatures
 from tests.browser import pages
 from tests.signoffs import conftest
 from tests.support.scenarios import voting_site

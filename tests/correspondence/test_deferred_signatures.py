@@ -8,7 +8,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.rounds.deferral import defer_newcomers, get_deferrals
 from portal.signoffs.rounds.opening import add_to_roll
-from portal.signoffs.schedule.entries import list_entries
+from portal.signoffs.signed_works.entries import list_entries
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import CONSENTS
 

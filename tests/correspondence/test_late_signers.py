@@ -23,7 +23,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.consents import Naming
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.sign_on import links
-from portal.signoffs.supporters import SignOnAnswer, accept_answers
+from portal.signoffs.sign_on.supporters import SignOnAnswer, accept_answers
 from tests.application.small_app import client_of
 from tests.letters.register.issued import SILENT, issue_open_vote
 from tests.letters.register.test_signers_after_issue import list_recipients, sign_follow_up

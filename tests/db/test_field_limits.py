@@ -14,9 +14,9 @@ from portal.members.models import Member
 from portal.members.registry.validation import member_row
 from portal.sending.signers import Signer
 from portal.signoffs import service as signoffs
-from portal.signoffs import supporters
 from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.rounds.queries import get_roll
+from portal.signoffs.sign_on import supporters
 from portal.web.context import current_actor
 from tests.application.small_app import small_app
 from tests.conftest import make_actor

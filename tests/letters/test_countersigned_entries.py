@@ -22,8 +22,8 @@ from portal.signoffs import tally
 from portal.signoffs.answers.company_names import confirm_name
 from portal.signoffs.models import Countersignature
 from portal.signoffs.rounds.opening import add_to_roll
-from portal.signoffs.schedule.entries import list_entries, require_entries_seen
-from portal.signoffs.supporters import list_all_supporters
+from portal.signoffs.sign_on.supporters import list_all_supporters
+from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
 from tests.application.small_app import client_of
 from tests.faults.clients import hidden_fields
 from tests.lib.pdf.poppler import extract_pdf_text

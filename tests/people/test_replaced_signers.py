@@ -16,7 +16,7 @@ from portal.members.people.signers import is_company_signer
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.participation import take_part
 from portal.signoffs.requests.holders import list_held_cases
-from portal.signoffs.schedule.earlier_lists import _may_read
+from portal.signoffs.signed_works.earlier_lists import _may_read
 from tests.conftest import make_actor
 from tests.signoffs.requests.helpers import configure, latest_token
 from tests.support.dismissal import dismiss_requests

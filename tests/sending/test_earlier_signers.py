@@ -12,7 +12,7 @@ from portal.identity.service import get_people
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.earlier_signers import list_earlier_signers
 from portal.signoffs.rounds.reminders import send_manual_reminders
-from portal.signoffs.schedule.entries import list_entries
+from portal.signoffs.signed_works.entries import list_entries
 from tests.sending import link_visitor
 from tests.sending.link_visitor import Visitor, read_mail, revise
 from tests.signoffs.conftest import make_scenario  # noqa: F401 - a fixture

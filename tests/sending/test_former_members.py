@@ -22,7 +22,7 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.reminders import send_link, send_manual_reminders
-from portal.signoffs.schedule.entries import list_entries
+from portal.signoffs.signed_works.entries import list_entries
 from tests.sending.link_visitor import JANE, YAMADA, Visitor, circulate, letter, read_mail, revise
 from tests.sending.test_colleagues import OMAR, add_colleague, get_token, is_live
 from tests.signoffs.requests.helpers import create_account, start_code_session

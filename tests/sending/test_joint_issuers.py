@@ -17,7 +17,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.answers.entry import parse_latin_name, wants_latin_name
 from portal.signoffs.preconditions import get_current_digests, validate_answer_content
 from portal.signoffs.rounds.frame import list_issuer_ids
-from portal.signoffs.supporters import accept_as_member
+from portal.signoffs.sign_on.supporters import accept_as_member
 from portal.signoffs.voiding.service import void_approval
 from portal.works.forms import WorkForm
 from tests.sending import signatories

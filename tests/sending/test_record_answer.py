@@ -14,9 +14,9 @@ from portal.identity import service as identity
 from portal.members import service as members
 from portal.sending.signers import read_signer_table
 from portal.signoffs import tally
-from portal.signoffs.schedule.confirmation import report_unsigned_list
-from portal.signoffs.schedule.earlier_lists import provide_list
-from portal.signoffs.schedule.signing_list import parse_titles
+from portal.signoffs.signed_works.confirmation import report_unsigned_list
+from portal.signoffs.signed_works.earlier_lists import provide_list
+from portal.signoffs.signed_works.signing_list import parse_titles
 from tests.sending.link_visitor import JANE, YAMADA, Visitor, letter, read_mail, revise  # noqa: F401 - a fixture
 from tests.sending.review_page import site  # noqa: F401 - a fixture
 from tests.sending.signatories import list_signatories

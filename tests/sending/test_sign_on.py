@@ -26,7 +26,7 @@ from portal.signoffs.rounds import closing
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.lifecycle import expects_supporters
 from portal.signoffs.sign_on.models import SignOnRequest
-from portal.signoffs.supporters import list_supporters
+from portal.signoffs.sign_on.supporters import list_supporters
 from tests.application.html_checks import ValidatingClient
 from tests.sending.sign_on_visitor import DETAILS, Visitor, open_link, read_emails
 from tests.signoffs.requests.helpers import anonymous_actor

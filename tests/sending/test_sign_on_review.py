@@ -35,8 +35,8 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.requests.case import choose_stage
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.privacy import erase_signer
-from portal.signoffs.schedule.entries import list_entries
 from portal.signoffs.sign_on.lifecycle import purge_requests
+from portal.signoffs.signed_works.entries import list_entries
 from portal.signoffs.voiding.service import void_approval
 from portal.status import exports
 from tests.sending.link_visitor import read_mail

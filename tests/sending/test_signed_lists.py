@@ -10,7 +10,7 @@ from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.signoffs.requests import service as requests
-from portal.signoffs.schedule.signing_list import ListEntry, submit_entry
+from portal.signoffs.signed_works.signing_list import ListEntry, submit_entry
 from portal.works import service as works
 from portal.works.claim_rules import NOT_OURS
 from portal.works.fields.columns import WorkField

@@ -7,7 +7,7 @@ import pytest
 from portal import db
 from portal.core.errors import StaleDataError
 from portal.members import service as members
-from portal.signoffs.schedule.entries import list_entries, require_entries_seen
+from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
 from tests.sending.link_visitor import JANE, Visitor, read_mail, revise
 from tests.support.scenarios.signer_names import ANSWER, SignerNames
 from tests.support.sessions import client_for

@@ -32,11 +32,11 @@ from portal.identity import service as identity
 from portal.members import service as members
 from portal.members.invitations.signers import Invitee
 from portal.signoffs import service as signoffs
-from portal.signoffs import supporters
 from portal.signoffs.consents import Naming
 from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests.service import request_signatures
+from portal.signoffs.sign_on import supporters
 from tests.conftest import make_actor
 from tests.support.db_snapshots import fill_or_restore
 

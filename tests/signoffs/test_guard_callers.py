@@ -35,10 +35,10 @@ from portal.members import service as members
 from portal.members.models import Member
 from portal.sending.service import circulate_letter
 from portal.signoffs import service as signoffs
-from portal.signoffs import signatures, supporters
 from portal.signoffs.answers import company_names, later_naming, participation, preparation, reservations
 from portal.signoffs.answers.confirmation import check_link_answer
 from portal.signoffs.corrections import objections
+from portal.signoffs.countersigning import signatures
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline import typed_works
 from portal.signoffs.offline.late_timing import require_latest_in_case
@@ -47,6 +47,7 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.grants import declare_for_action
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds import closing
+from portal.signoffs.sign_on import supporters
 from portal.signoffs.sign_on.names import propose_name
 from portal.signoffs.voiding import service as voiding
 from portal.works.service import WorkRow, return_submission

@@ -8,10 +8,10 @@ from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError
 from portal.core.ids import new_id
 from portal.signoffs import service as signoffs
-from portal.signoffs import supporters
 from portal.signoffs.offline import service as offline
 from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.rounds import closing, reminders
+from portal.signoffs.sign_on import supporters
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import STRICT, make_answer
 from tests.support.scenarios import offline_answers

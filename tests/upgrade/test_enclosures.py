@@ -7,7 +7,7 @@ import pytest
 
 from portal.core.digest import digest_bytes
 from portal.letters.verification.pdf_reader import SealedPdf
-from portal.signoffs.receipts import layout_v5
+from portal.signoffs.receipts.layouts import v5 as layout_v5
 from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME
 from tests.upgrade.client import Browser
 from tests.upgrade.conftest import approve, issue_round, sign_in

@@ -11,8 +11,8 @@ import pytest
 from portal.core.digest import digest_of
 from portal.core.i18n.salutations import build_addressee_block
 from portal.letters.pdf import labels
-from portal.signoffs.receipts import layout_v5_labels
-from portal.signoffs.receipts.layout_v1_labels import Wording
+from portal.signoffs.receipts.layouts import v5_labels as layout_v5_labels
+from portal.signoffs.receipts.layouts.v1_labels import Wording
 from portal.signoffs.rounds import coalition
 
 LANGUAGES = ("en", "ja")

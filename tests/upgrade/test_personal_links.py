@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from portal.letters.verification.pdf_reader import SealedPdf
-from portal.signoffs.receipts import layout_v2
+from portal.signoffs.receipts.layouts import v2 as layout_v2
 from tests.upgrade.client import CODE_PATTERN, LINK_PATTERN, Browser
 from tests.upgrade.conftest import approve, run_command, sign_in
 from tests.upgrade.test_documents import read_receipt

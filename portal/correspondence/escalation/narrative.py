@@ -11,7 +11,7 @@ from portal.correspondence.chronology import Chronology
 from portal.correspondence.demand_status import Assessment, DemandStatus, Mention
 from portal.correspondence.labels import ASSESSMENT_LABELS
 from portal.letters.pdf.page_template import LayoutContext
-from portal.letters.pdf.v5.conventions import format_date
+from portal.letters.pdf.parts.conventions import format_date
 
 
 def format_day(day: date, record: Mapping[str, Any] | None = None) -> LazyMessage:

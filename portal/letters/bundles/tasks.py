@@ -38,7 +38,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.merged_entries import is_on_roll
 from portal.signoffs.receipts.pdf import render_receipt_pdf
-from portal.signoffs.supporters import list_supporters
+from portal.signoffs.sign_on.supporters import list_supporters
 from portal.tasks import service as tasks
 from portal.tasks.service import (
     NextLink,

@@ -40,9 +40,9 @@ from portal.signoffs.disclosure.promises import list_promised_ids, map_told_ids,
 from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
 from portal.signoffs.rounds.case_queries import list_roll_names
 from portal.signoffs.rounds.frame import has_schedule, list_enclosed_exhibits, list_issuer_ids
-from portal.signoffs.schedule.marks import load_marks
-from portal.signoffs.schedule.snapshots import build_round_schedule, list_removed_titles
-from portal.signoffs.supporters import Supporter, list_supporters
+from portal.signoffs.sign_on.supporters import Supporter, list_supporters
+from portal.signoffs.signed_works.marks import load_marks
+from portal.signoffs.signed_works.snapshots import build_round_schedule, list_removed_titles
 from portal.works.fields.printing import get_printed_kind, list_printed_identifiers
 from portal.works.service import get_latest_submissions_for, load_submitted_titles
 

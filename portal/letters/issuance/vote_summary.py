@@ -22,8 +22,8 @@ from portal.letters import timeline
 from portal.letters.record.schema import ScheduledWork
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
-from portal.signoffs.amendment_rules import AmendmentView
 from portal.signoffs.answers.company_names import list_confirmations
+from portal.signoffs.corrections.amendment_rules import AmendmentView
 from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
 from portal.signoffs.quorum.evaluation import ConditionResult
 from portal.signoffs.quorum.rules import NO_MINIMUM
@@ -31,7 +31,7 @@ from portal.signoffs.receipts import labels
 from portal.signoffs.rounds.deferral import get_deferrals
 from portal.signoffs.rounds.earlier_signers import list_dropped_companies
 from portal.signoffs.rounds.frame import get_assurance, has_schedule
-from portal.signoffs.supporters import Supporter
+from portal.signoffs.sign_on.supporters import Supporter
 from portal.signoffs.voiding.service import list_voided_approvals
 from portal.works.stats import submission_works_stats
 

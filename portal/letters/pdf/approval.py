@@ -11,10 +11,10 @@ from typing import Any
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.text.redline_pdf import replace_missing_glyphs
 from portal.letters.pdf.page_template import WIDTH, LayoutContext, build_heading, build_paragraph
-from portal.letters.pdf.v5.annex_headings import build_annex_heading, has_works_first
-from portal.letters.pdf.v5.assembly import layout_texts
-from portal.letters.pdf.v5.exhibits import layout_exhibits
-from portal.letters.pdf.v5.schedule import layout_list_annex
+from portal.letters.pdf.parts.annex_headings import build_annex_heading, has_works_first
+from portal.letters.pdf.parts.assembly import layout_texts
+from portal.letters.pdf.parts.exhibits import layout_exhibits
+from portal.letters.pdf.parts.schedule import layout_list_annex
 from portal.lib.pdf.canvas import get_serif_family
 from portal.lib.pdf.pagination import FlowBlock, PageBreak
 from portal.lib.pdf.tables import PdfColumn, PdfTableStyle, TableBlock

@@ -28,8 +28,8 @@ from portal.letters.pdf.page_template import (
     build_letterhead,
     build_small_text,
 )
-from portal.letters.pdf.v5.conventions import to_local_time
-from portal.letters.pdf.v5.verification_page import describe_seal
+from portal.letters.pdf.parts.conventions import to_local_time
+from portal.letters.pdf.parts.verification_page import describe_seal
 from portal.letters.record.schema import compute_commitment
 from portal.letters.record.supporters import list_supporters
 from portal.lib.pdf.canvas import GREY, PdfCanvas, get_sans_family, get_serif_family

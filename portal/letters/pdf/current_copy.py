@@ -7,10 +7,10 @@ from itertools import chain
 
 from portal.core.i18n.messages import msg
 from portal.letters.pdf.page_template import LayoutContext, build_heading, build_letterhead, build_paragraph
-from portal.letters.pdf.v5.body import layout_signed_text, layout_translations
-from portal.letters.pdf.v5.conventions import format_date
-from portal.letters.pdf.v5.pages import mark_language
-from portal.letters.pdf.v5.signatories import layout_signatories
+from portal.letters.pdf.parts.body import layout_signed_text, layout_translations
+from portal.letters.pdf.parts.conventions import format_date
+from portal.letters.pdf.parts.pages import mark_language
+from portal.letters.pdf.parts.signatories import layout_signatories
 from portal.letters.record.supporters import count_supporters
 from portal.lib.pdf.canvas import GREY
 from portal.lib.pdf.pagination import FlowBlock, PageBreak

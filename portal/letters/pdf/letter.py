@@ -17,14 +17,14 @@ from portal.core.layouts import is_short_supplement
 from portal.letters.pdf.approval import ApprovalDetails, layout_approval, layout_approval_sheet
 from portal.letters.pdf.current_copy import layout_copy
 from portal.letters.pdf.labels import label
+from portal.letters.pdf.legacy.annexes import layout_exhibits, layout_schedule
+from portal.letters.pdf.legacy.body import layout_letter_body, layout_translations
+from portal.letters.pdf.legacy.signatories import layout_countersignatures, layout_signatories
+from portal.letters.pdf.legacy.verification_page import layout_draft_notice, layout_verification_page
 from portal.letters.pdf.page_template import LayoutContext, PageDecorator, build_heading, build_paragraph
-from portal.letters.pdf.v3.annexes import layout_exhibits, layout_schedule
-from portal.letters.pdf.v3.body import layout_letter_body, layout_translations
-from portal.letters.pdf.v3.signatories import layout_countersignatures, layout_signatories
-from portal.letters.pdf.v3.verification_page import layout_draft_notice, layout_verification_page
-from portal.letters.pdf.v5 import assembly
-from portal.letters.pdf.v5.pages import RunningHeads
-from portal.letters.pdf.v5.supplement import layout_supplement
+from portal.letters.pdf.parts import assembly
+from portal.letters.pdf.parts.pages import RunningHeads
+from portal.letters.pdf.parts.supplement import layout_supplement
 from portal.letters.record.images import iter_image_refs
 from portal.letters.record.schedule import ScheduleRow, is_schedule_escaped, read_schedule
 from portal.letters.record.schema import COPY_MARKER, LAYOUT, OLDEST_LAYOUT

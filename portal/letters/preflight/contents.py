@@ -25,10 +25,10 @@ from portal.signoffs.rounds.deferral import get_deferrals
 from portal.signoffs.rounds.earlier_signers import DroppedCompany, list_dropped_companies
 from portal.signoffs.rounds.outstanding import list_withdrawn_ids
 from portal.signoffs.rounds.queries import get_roll_line, get_round_row
-from portal.signoffs.schedule.missing_titles import find_missing_titles
-from portal.signoffs.schedule.snapshots import count_disputed_works
 from portal.signoffs.sign_on.models import select_pending_count
-from portal.signoffs.supporters import Supporter
+from portal.signoffs.sign_on.supporters import Supporter
+from portal.signoffs.signed_works.missing_titles import find_missing_titles
+from portal.signoffs.signed_works.snapshots import count_disputed_works
 from portal.works.published_lists.service import count_unanswered, count_unchecked
 
 

@@ -53,7 +53,7 @@ from portal.signoffs.rounds import frame, freezing, progress
 from portal.signoffs.rounds.preflight import PlannedLetter
 from portal.signoffs.rounds.roll import build_roll, parse_rule_for_roll
 from portal.signoffs.rounds.signed_names import apply_current_names
-from portal.signoffs.supporters import list_awaited_supporters
+from portal.signoffs.sign_on.supporters import list_awaited_supporters
 
 
 @dataclass(frozen=True)

@@ -22,7 +22,7 @@ from portal.signoffs.answers.narrowing import find_issuer_conflict
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.service import get_round_unchecked
 from portal.signoffs.sign_on.name_checks import check_names
-from portal.signoffs.supporters import list_supporters
+from portal.signoffs.sign_on.supporters import list_supporters
 
 
 class _Entry(NamedTuple):

@@ -12,7 +12,7 @@ from datetime import datetime, timedelta, timezone
 from typing import Any, Final
 
 from portal.letters.pdf.page_template import LayoutContext
-from portal.letters.pdf.v5.conventions import format_date
+from portal.letters.pdf.parts.conventions import format_date
 from portal.letters.record.offsets import compute_utc_offsets
 
 _HOUR: Final = 3600

@@ -25,7 +25,7 @@ from portal.letters.views.base import bp
 from portal.lib.pdf.image_resize import resize_to_preview
 from portal.members import service as members
 from portal.members.registry.paper import get_paper
-from portal.signoffs import signatures
+from portal.signoffs.countersigning import signatures
 from portal.web.access import public, route
 from portal.web.context import current_actor
 from portal.web.forms import Form

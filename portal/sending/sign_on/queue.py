@@ -48,7 +48,7 @@ from portal.signoffs.sign_on.applicants import (
 from portal.signoffs.sign_on.entries import find_supporter_logo
 from portal.signoffs.sign_on.links import get_link
 from portal.signoffs.sign_on.models import RequestState, SignOnRequest
-from portal.signoffs.supporters import SignOnAnswer, Supporter, find_signed_text, list_all_supporters
+from portal.signoffs.sign_on.supporters import SignOnAnswer, Supporter, find_signed_text, list_all_supporters
 from portal.signoffs.voiding.service import list_voided_approvals
 
 

@@ -27,10 +27,11 @@ from portal.members.registry.supporters import select_supporters
 from portal.notifications import outbox
 from portal.sending.matching import get_name_keys
 from portal.sending.sign_on.queue import PendingRequest, Queue, find_queue
-from portal.signoffs import supporters, tally
+from portal.signoffs import tally
 from portal.signoffs.emails import build_round_context
 from portal.signoffs.requests import tokens
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_case
+from portal.signoffs.sign_on import supporters
 from portal.signoffs.sign_on.models import RequestState, SignOnRequest
 
 

@@ -52,7 +52,7 @@ from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.requests.grants import declare_authority, is_outdated_suggestion
 from portal.signoffs.rounds.frame import has_schedule
 from portal.signoffs.rounds.queries import build_round_view
-from portal.signoffs.schedule.earlier_lists import EarlierList, find_earlier_list
+from portal.signoffs.signed_works.earlier_lists import EarlierList, find_earlier_list
 from portal.works import service as works
 
 UNSEEN: Final = "unseen"

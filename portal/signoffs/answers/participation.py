@@ -39,8 +39,8 @@ from portal.signoffs.requests.service import LinkView, SignatureRequestView
 from portal.signoffs.requests.stage import Stage, build_round_stage, get_stage
 from portal.signoffs.rounds.frame import build_frame
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
-from portal.signoffs.schedule import confirmation
-from portal.signoffs.schedule.listing_limits import find_reuse_limit
+from portal.signoffs.signed_works import confirmation
+from portal.signoffs.signed_works.listing_limits import find_reuse_limit
 from portal.works import service as works
 from portal.works import tasks as works_tasks
 from portal.works.lists.service import reopen_list

@@ -66,9 +66,9 @@ from portal.signoffs.rounds.frame import (
 )
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.rounds.signed_names import get_current_line
-from portal.signoffs.schedule.list_summary import find_waiting_list
-from portal.signoffs.schedule.listing_limits import count_listed_works
-from portal.signoffs.schedule.marks import list_marked_titles
+from portal.signoffs.signed_works.list_summary import find_waiting_list
+from portal.signoffs.signed_works.listing_limits import count_listed_works
+from portal.signoffs.signed_works.marks import list_marked_titles
 from portal.works import service as works
 
 

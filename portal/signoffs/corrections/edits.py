@@ -18,9 +18,9 @@ from portal.drafting import working_copy
 from portal.drafting.text import redline
 from portal.drafting.text.document import BlockKind, Document
 from portal.drafting.text.inline import to_plain_text
-from portal.signoffs.amendment_rules import RecipientChange
 from portal.signoffs.corrections import recipients
 from portal.signoffs.corrections import service as corrections
+from portal.signoffs.corrections.amendment_rules import RecipientChange
 from portal.signoffs.corrections.classifier import ChangeCategory, FlaggedChange
 from portal.signoffs.corrections.misspellings import is_similar_spelling
 from portal.signoffs.corrections.pending import find_pending_correction

@@ -22,7 +22,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.members.member_merge import list_represented_ids
 from portal.signoffs import emails, tally
-from portal.signoffs.amendment_rules import AmendmentView, AnswerValidity, list_amendments_since
+from portal.signoffs.corrections.amendment_rules import AmendmentView, AnswerValidity, list_amendments_since
 from portal.signoffs.corrections.models import Objection
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import RollEntry, Round, RoundState

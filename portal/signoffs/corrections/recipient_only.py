@@ -17,11 +17,11 @@ from portal.audit import log
 from portal.campaigns.choices import narrow_consents
 from portal.core.actor import Actor
 from portal.evidence.service import load_exhibits
-from portal.signoffs.amendment_rules import has_recipient_changed_since
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
+from portal.signoffs.corrections.amendment_rules import has_recipient_changed_since
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import Signoff
-from portal.signoffs.schedule.snapshots import get_restrictions
+from portal.signoffs.signed_works.snapshots import get_restrictions
 from portal.works.lists.totals import filter_submissions
 from portal.works.service import WorkListing
 

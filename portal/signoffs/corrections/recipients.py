@@ -13,7 +13,7 @@ from portal.drafting import service as drafting
 from portal.drafting.text.document import Document
 from portal.lib.name_changes import NameChange
 from portal.signoffs import consents, tally
-from portal.signoffs.amendment_rules import RecipientChange
+from portal.signoffs.corrections.amendment_rules import RecipientChange
 from portal.signoffs.corrections.classifier import ChangeCategory, FlaggedChange
 from portal.signoffs.corrections.recipient_names import compare_recipients, has_moved
 from portal.signoffs.corrections.recipient_only import ApprovalScope, find_recipient_only

@@ -32,8 +32,8 @@ from portal.drafting.text import redline
 from portal.drafting.text.document import Document, document_from_json
 from portal.identity import service as identity
 from portal.signoffs import emails, tally
-from portal.signoffs.amendment_rules import AmendmentView, AnswerValidity, RecipientChange
 from portal.signoffs.corrections import recipients
+from portal.signoffs.corrections.amendment_rules import AmendmentView, AnswerValidity, RecipientChange
 from portal.signoffs.corrections.classifier import (
     ChangeCategory,
     FlaggedChange,

@@ -45,7 +45,7 @@ from portal.signoffs.models import IS_MEMBER, RollEntry
 from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum, list_named_members
 from portal.signoffs.rounds.frame import list_enclosed_exhibits
 from portal.signoffs.rounds.queries import get_roll
-from portal.signoffs.schedule.snapshots import build_round_schedule, get_signed_submissions
+from portal.signoffs.signed_works.snapshots import build_round_schedule, get_signed_submissions
 from portal.works import service as works
 
 MAX_PASSAGES: Final = 5

@@ -22,7 +22,7 @@ from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.emails import notify_company
 from portal.signoffs.receipts.labels import format_printed_person
 from portal.signoffs.rounds.frame import list_issuer_ids
-from portal.signoffs.schedule.list_summary import find_signable_list, summarize_list
+from portal.signoffs.signed_works.list_summary import find_signable_list, summarize_list
 
 
 def request_offline_confirmation(session: Session, act: Actor, *, round_: RoundView, heard_id: str) -> None:

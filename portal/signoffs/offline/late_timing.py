@@ -21,7 +21,7 @@ from portal.drafting.service import load_letter
 from portal.members.member_merge import list_company_ids
 from portal.members.service import get_association
 from portal.signoffs import tally
-from portal.signoffs.amendment_rules import has_recipient_changed_since
+from portal.signoffs.corrections.amendment_rules import has_recipient_changed_since
 from portal.signoffs.corrections.models import Objection
 from portal.signoffs.corrections.recipient_only import ApprovalScope, find_recipient_only
 from portal.signoffs.dto import RoundView, SignoffView

@@ -19,7 +19,7 @@ from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.members.seats.authority import EvidenceStore
 from portal.signoffs import tally
-from portal.signoffs.amendment_rules import AnswerValidity
+from portal.signoffs.corrections.amendment_rules import AnswerValidity
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import Decision
 from portal.signoffs.offline.models import OfflineAnswer, OfflineAnswerOutcome

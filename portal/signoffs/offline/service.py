@@ -77,8 +77,8 @@ from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.queries import build_round_view, get_roll_line
 from portal.signoffs.rounds.returning import return_if_quorum_lost
 from portal.signoffs.rounds.signed_names import get_current_line
-from portal.signoffs.schedule.list_summary import find_signable_list
 from portal.signoffs.seat_check import is_same_person, needs_second_person, require_live_seat
+from portal.signoffs.signed_works.list_summary import find_signable_list
 from portal.works.submissions.summary import has_changed_since
 
 OFFLINE_LOG_KIND: Final = "signoffs:act:recorded"

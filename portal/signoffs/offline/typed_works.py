@@ -18,8 +18,8 @@ from portal.signoffs.models import Round
 from portal.signoffs.offline.models import OfflineAnswer
 from portal.signoffs.preconditions import get_current_submission, require_current, require_open
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
-from portal.signoffs.schedule.earlier_lists import provide_list
-from portal.signoffs.schedule.signing_list import select_new_works
+from portal.signoffs.signed_works.earlier_lists import provide_list
+from portal.signoffs.signed_works.signing_list import select_new_works
 from portal.works import service as works
 
 _T = TypeVar("_T")

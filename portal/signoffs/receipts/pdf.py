@@ -3,7 +3,7 @@
 The pages depend only on that file, the layout and the language. Verification renders them again and compares
 bytes, so a released layout must never change. To change a receipt's wording, design or languages:
 
-- Add a module with only the parts that change, as ``layout_v5.py`` does. Keep the attachment's name.
+- Add a module with only the parts that change, as ``v5.py`` does. Keep the attachment's name.
 - Add the new layout to `LAYOUTS`. New receipts use the first of `list_layout_numbers`; verification tries
   them all, so the PDF does not need to state its layout.
 - Add it to ``specimens.json`` and run ``python -m tools.specimens``. Then set its ``released``, because a
@@ -18,10 +18,10 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from portal.core.i18n.messages import match_language
-from portal.signoffs.receipts import layout_v1, layout_v2, layout_v3, layout_v4, layout_v5
 from portal.signoffs.receipts.document import is_sign_on
+from portal.signoffs.receipts.layouts import v1, v2, v3, v4, v5
 
-PROOF_ATTACHMENT_NAME: Final = layout_v1.ATTACHMENT_NAME
+PROOF_ATTACHMENT_NAME: Final = v1.ATTACHMENT_NAME
 """The name of the embedded proof document."""
 
 
@@ -36,11 +36,11 @@ class ReceiptLayout:
 
 
 LAYOUTS: Final[Mapping[int, ReceiptLayout]] = {
-    1: ReceiptLayout(layout_v1.render_pdf, layout_v1.LANGUAGES),
-    2: ReceiptLayout(layout_v2.render_pdf, layout_v2.LANGUAGES),
-    3: ReceiptLayout(layout_v3.render_pdf, layout_v3.LANGUAGES, for_sign_on=True),
-    4: ReceiptLayout(layout_v4.render_pdf, layout_v2.LANGUAGES, for_sign_on=None),
-    5: ReceiptLayout(layout_v5.render_pdf, layout_v2.LANGUAGES, for_sign_on=None),
+    1: ReceiptLayout(v1.render_pdf, v1.LANGUAGES),
+    2: ReceiptLayout(v2.render_pdf, v2.LANGUAGES),
+    3: ReceiptLayout(v3.render_pdf, v3.LANGUAGES, for_sign_on=True),
+    4: ReceiptLayout(v4.render_pdf, v2.LANGUAGES, for_sign_on=None),
+    5: ReceiptLayout(v5.render_pdf, v2.LANGUAGES, for_sign_on=None),
 }
 
 

@@ -16,7 +16,7 @@ from portal.lib.pdf.interpreters import LEGACY, STANDARD, emulate
 from portal.lib.pdf.specimens import Specimens
 from portal.lib.pdf.text.font_fallback import find_unprintable_char
 from portal.lib.pdf.text.typesetter import Typesetter, use_typesetter
-from portal.signoffs.receipts import layout_v1
+from portal.signoffs.receipts.layouts import v1
 from portal.signoffs.receipts.pdf import LAYOUTS, list_layout_numbers
 from portal.signoffs.receipts.verification import ReceiptCheck, ReceiptVerification, verify_proof_document
 
@@ -75,8 +75,8 @@ def _render_candidates(document: Mapping[str, Any]) -> Iterator[bytes | None]:
         for language in LAYOUTS[number].languages:
             yield _try_render(LAYOUTS[number].render, document, language)
     for language in LANGUAGES:
-        if 1 in numbers and language not in layout_v1.LANGUAGES:
-            yield _try_render(layout_v1.render_legacy_pdf, document, language)
+        if 1 in numbers and language not in v1.LANGUAGES:
+            yield _try_render(v1.render_legacy_pdf, document, language)
 
 
 def _try_render(

@@ -45,8 +45,8 @@ from portal.signoffs.rounds.queries import (
     build_round_view,
     list_roll_member_ids,
 )
-from portal.signoffs.schedule import snapshots
-from portal.signoffs.schedule.entries import get_signatures
+from portal.signoffs.signed_works import snapshots
+from portal.signoffs.signed_works.entries import get_signatures
 
 
 def close_round(session: Session, act: Actor, *, round_id: str, answers_checked: bool = False) -> RoundView:

@@ -22,7 +22,7 @@ from portal.jobs import queue
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import Decision, DeferredSignoff, Round, RoundState, Signoff
 from portal.signoffs.rounds.queries import build_round_view
-from portal.signoffs.schedule import entries
+from portal.signoffs.signed_works import entries
 
 CARRY_OVER_JOB: Final = "letters.carry_over"
 

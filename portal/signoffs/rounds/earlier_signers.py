@@ -14,7 +14,7 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.members.member_merge import map_merged_ids
 from portal.signoffs import tally
-from portal.signoffs.amendment_rules import AnswerValidity, list_amendments_since, map_repeats
+from portal.signoffs.corrections.amendment_rules import AnswerValidity, list_amendments_since, map_repeats
 from portal.signoffs.corrections.models import Objection
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import APPROVALS, Decision, Round, Signoff

@@ -19,7 +19,7 @@ A frame is JSON, with texts keyed by language:
   ``contact``, unless default.
 - ``issuers``: the ``member`` id and ``names`` of each joint issuer on the roll, in order, if any.
 - ``published_list``: the ``check`` id, ``name``, ``source``, ``date``, ``sha256``, ``rows`` and
-  ``method`` of the list that an annex cites, if any (`portal.signoffs.schedule.marks`). A list in several
+  ``method`` of the list that an annex cites, if any (`portal.signoffs.signed_works.marks`). A list in several
   files also has ``files``, their digests.
 - ``order``: the signatory order rule.
 - ``exhibits``: number, title, url, captured_at (RFC 3339, or empty), sha256, note, and any ``picture``,
@@ -67,7 +67,7 @@ from portal.signoffs.rounds import coalition
 from portal.signoffs.rounds.case_queries import list_frames
 from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.rounds.recipient_language import choose_recipient_language
-from portal.signoffs.schedule.marks import describe_current_list
+from portal.signoffs.signed_works.marks import describe_current_list
 
 FORMAT: Final = "rensho/frame/1"
 CHANGE_MESSAGES: Final = {

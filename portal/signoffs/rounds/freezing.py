@@ -19,8 +19,8 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.members import service as members
 from portal.signoffs import tally
-from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.answers.narrowing import get_narrowed_answers
+from portal.signoffs.corrections.amendment_rules import AnswerValidity
 from portal.signoffs.dto import CountersignatureView, IssuanceSnapshot, RoundView
 from portal.signoffs.models import (
     CountersigningState,
@@ -35,7 +35,7 @@ from portal.signoffs.rounds.queries import (
     get_round_row,
 )
 from portal.signoffs.rounds.signed_names import get_signed_roll
-from portal.signoffs.schedule import changes
+from portal.signoffs.signed_works import changes
 
 
 def freeze_for_issue(

@@ -15,7 +15,7 @@ from sqlalchemy.orm import Session, aliased
 
 from portal import db
 from portal.signoffs import tally, vote_groups
-from portal.signoffs.amendment_rules import AnswerValidity
+from portal.signoffs.corrections.amendment_rules import AnswerValidity
 from portal.signoffs.models import APPROVALS, Decision, RollEntry, Signoff, is_supporter_id
 
 

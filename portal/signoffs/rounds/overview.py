@@ -20,8 +20,8 @@ from portal.signoffs.requests.links import get_sending_progress
 from portal.signoffs.rounds import progress, reminders
 from portal.signoffs.rounds.outstanding import list_withdrawn_ids
 from portal.signoffs.rounds.queries import list_roll_member_ids
-from portal.signoffs.schedule.confirmation import find_unsigned_lists
-from portal.signoffs.schedule.snapshots import count_disputed_works
+from portal.signoffs.signed_works.confirmation import find_unsigned_lists
+from portal.signoffs.signed_works.snapshots import count_disputed_works
 from portal.signoffs.voiding.service import ApprovalReview, review_approvals
 from portal.works import service as works
 

@@ -18,8 +18,8 @@ from portal.signoffs.dto import RoundView
 from portal.signoffs.models import Round, RoundState
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.queries import build_round_view
-from portal.signoffs.schedule.confirmation import find_unsigned_lists
 from portal.signoffs.sign_on.lifecycle import expects_supporters
+from portal.signoffs.signed_works.confirmation import find_unsigned_lists
 from portal.works import service as works
 
 

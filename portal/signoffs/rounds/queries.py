@@ -13,7 +13,7 @@ from portal import db
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.drafting import service as drafting
-from portal.signoffs.amendment_rules import AmendmentView, RecipientChange
+from portal.signoffs.corrections.amendment_rules import AmendmentView, RecipientChange
 from portal.signoffs.corrections.models import Amendment, Correction
 from portal.signoffs.dto import (
     CountersignatureView,

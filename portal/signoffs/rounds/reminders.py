@@ -29,7 +29,7 @@ from portal.identity.login.emailed_codes import MAX_WRONG_CODES
 from portal.members import service as members
 from portal.members.registry.membership import list_former_ids
 from portal.signoffs import emails, tally, vote_groups
-from portal.signoffs.amendment_rules import AnswerValidity
+from portal.signoffs.corrections.amendment_rules import AnswerValidity
 from portal.signoffs.dto import ReminderView, RoundView
 from portal.signoffs.models import IS_MEMBER, Reminder, ReminderStage, RollEntry, Round, RoundState, Signoff
 from portal.signoffs.requests import accounts, dispatch

@@ -31,7 +31,7 @@ from portal.signoffs.rounds.closing import close_if_past_deadline
 from portal.signoffs.rounds.extension import shorten_round, store_extension
 from portal.signoffs.rounds.outstanding import list_unanswered_ids
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
-from portal.signoffs.schedule.changes import get_letter_changes
+from portal.signoffs.signed_works.changes import get_letter_changes
 
 
 def reopen_round(

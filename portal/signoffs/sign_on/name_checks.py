@@ -20,7 +20,7 @@ from portal.signoffs.rounds.frame import takes_supporters
 from portal.signoffs.rounds.queries import get_round_row
 from portal.signoffs.sign_on.applicants import REACH, Applicant, get_email, index_applicants
 from portal.signoffs.sign_on.models import RequestState, SignOnRequest
-from portal.signoffs.supporters import Supporter, load_supporters
+from portal.signoffs.sign_on.supporters import Supporter, load_supporters
 
 
 def list_corrections(session: Session, view: RoundView, at: datetime) -> list[Supporter]:

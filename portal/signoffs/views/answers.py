@@ -59,8 +59,8 @@ from portal.signoffs.requests.grants import is_outdated_suggestion
 from portal.signoffs.requests.mailbox import list_roles
 from portal.signoffs.rounds import deferral
 from portal.signoffs.rounds.frame import get_assurance
-from portal.signoffs.schedule.signing_list import PastedTableError
-from portal.signoffs.schedule.typed_lists import replace_and_sign
+from portal.signoffs.signed_works.signing_list import PastedTableError
+from portal.signoffs.signed_works.typed_lists import replace_and_sign
 from portal.signoffs.views import unsent_answers
 from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, refresh_shown_field
 from portal.signoffs.views.company_binding import SIGNER_PARAMETER

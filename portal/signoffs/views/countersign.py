@@ -13,12 +13,12 @@ from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission
 from portal.members.names import OrderRule, compute_sort_keys, get_sort_key
 from portal.signoffs import service
+from portal.signoffs.countersigning.signatures import Signature
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.forms.answers import CountersignForm, ReturnToDraftingForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.rounds import deferral, progress
-from portal.signoffs.schedule import entries
-from portal.signoffs.signatures import Signature
+from portal.signoffs.signed_works import entries
 from portal.signoffs.views.base import bp, refresh_digest_fields
 from portal.web.context import current_actor
 from portal.web.form_errors import to_form_errors

@@ -17,8 +17,8 @@ from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.signoffs.answers.participation import get_own_stage
 from portal.signoffs.forms.answers import SignoffForm
-from portal.signoffs.schedule import confirmation, earlier_lists, listing_limits
-from portal.signoffs.schedule.signing_list import PastedTableError, parse_titles
+from portal.signoffs.signed_works import confirmation, earlier_lists, listing_limits
+from portal.signoffs.signed_works.signing_list import PastedTableError, parse_titles
 from portal.signoffs.views.answers import keep_answer
 from portal.signoffs.views.base import bp
 from portal.web import imports

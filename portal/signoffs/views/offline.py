@@ -53,9 +53,9 @@ from portal.signoffs.requests.stage import build_round_stage
 from portal.signoffs.rounds.frame import get_assurance, has_schedule, list_issuer_ids
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.rounds.signed_names import apply_current_names, apply_signed_names
-from portal.signoffs.schedule.confirmation import awaits_titles
-from portal.signoffs.schedule.list_summary import find_signable_list
-from portal.signoffs.schedule.signing_list import parse_titles
+from portal.signoffs.signed_works.confirmation import awaits_titles
+from portal.signoffs.signed_works.list_summary import find_signable_list
+from portal.signoffs.signed_works.signing_list import parse_titles
 from portal.signoffs.views.base import (
     bp,
     get_section_headings,

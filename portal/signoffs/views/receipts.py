@@ -21,7 +21,7 @@ from portal.drafting import service as drafting
 from portal.signoffs import service, tally
 from portal.signoffs.answers.next_company import find_next_company
 from portal.signoffs.receipts.labels import RECEIPT_FACTOR_LABELS, format_printed_person
-from portal.signoffs.schedule.list_summary import list_receipt_titles
+from portal.signoffs.signed_works.list_summary import list_receipt_titles
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user

@@ -23,17 +23,17 @@ from portal.signoffs.disclosure.matcher import TermKind
 from portal.signoffs.forms.answers import NO_LIST, SignoffForm
 from portal.signoffs.forms.offline import OfflineAnswerForm
 from portal.signoffs.preconditions import MAX_REASON
-from portal.signoffs.schedule import signing_list, typed_lists
-from portal.signoffs.schedule.earlier_lists import copy_earlier_list
-from portal.signoffs.schedule.list_summary import find_waiting_list
-from portal.signoffs.schedule.typed_titles import (
+from portal.signoffs.service import get_round
+from portal.signoffs.signed_works import signing_list, typed_lists
+from portal.signoffs.signed_works.earlier_lists import copy_earlier_list
+from portal.signoffs.signed_works.list_summary import find_waiting_list
+from portal.signoffs.signed_works.typed_titles import (
     is_confidential,
     is_doubtful,
     is_too_long,
     is_withholding_request,
     select_remarks,
 )
-from portal.signoffs.service import get_round
 from portal.signoffs.views.base import bp
 from portal.web.context import current_actor
 from portal.web.forms import Form

@@ -22,10 +22,10 @@ from portal.signoffs.forms.answers import SignoffForm
 from portal.signoffs.requests.grants import has_unissued_signature
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.rounds.queries import get_roll_line
-from portal.signoffs.schedule.changes import LetterChanges, get_letter_changes
-from portal.signoffs.schedule.confirmation import find_waiting_signers
-from portal.signoffs.schedule.list_summary import summarize_list
-from portal.signoffs.schedule.missing_titles import MissingTitles, find_missing_titles
+from portal.signoffs.signed_works.changes import LetterChanges, get_letter_changes
+from portal.signoffs.signed_works.confirmation import find_waiting_signers
+from portal.signoffs.signed_works.list_summary import summarize_list
+from portal.signoffs.signed_works.missing_titles import MissingTitles, find_missing_titles
 from portal.signoffs.views.answers import keep_answer, process_answer, render_signing_page, restore_approval
 from portal.signoffs.views.base import bp
 from portal.web.access import route

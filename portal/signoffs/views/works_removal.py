@@ -12,7 +12,7 @@ from portal.core.errors import Conflict, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg_plural
 from portal.core.permissions import Permission
 from portal.members import service as members
-from portal.signoffs.schedule import removal
+from portal.signoffs.signed_works import removal
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor

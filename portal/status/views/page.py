@@ -24,7 +24,7 @@ from portal.signoffs.offline.late_timing import is_late
 from portal.signoffs.offline.queries import list_unconfirmed_answers
 from portal.signoffs.preconditions import get_removal_error
 from portal.signoffs.rounds.frame import list_issuer_ids
-from portal.signoffs.schedule.confirmation import awaits_titles
+from portal.signoffs.signed_works.confirmation import awaits_titles
 from portal.signoffs.views.base import get_section_headings, get_template_context
 from portal.signoffs.views.countersign import OfficerAction, build_officer_action, deferrals_of
 from portal.status import filters, progress

@@ -17,7 +17,7 @@ from portal.core.parsing import parse_instant
 from portal.core.permissions import Permission
 from portal.sending.sign_on import queue, review
 from portal.signoffs import service as signoffs
-from portal.signoffs.supporters import accept_entry
+from portal.signoffs.sign_on.supporters import accept_entry
 from portal.status.views.base import bp
 from portal.web.access import route
 from portal.web.components.tables import get_page_bounds

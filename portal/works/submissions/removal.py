@@ -2,7 +2,7 @@
 
 The result is a shorter submission, which `find_restrictions` compares with the signed one like any other.
 It keeps the author and date of the list, and its log entry records who shortened it. Callers check access;
-`portal.signoffs.schedule.removal` decides when staff may do this.
+`portal.signoffs.signed_works.removal` decides when staff may do this.
 """
 
 from __future__ import annotations

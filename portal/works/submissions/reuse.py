@@ -1,6 +1,6 @@
 """Fill a list with works that were not entered in it: an earlier case's, or those that staff received.
 
-Callers check access; `portal.signoffs.schedule.earlier_lists` decides who may read an earlier list.
+Callers check access; `portal.signoffs.signed_works.earlier_lists` decides who may read an earlier list.
 """
 
 from __future__ import annotations

@@ -36,8 +36,8 @@ from portal.signoffs.answers.company_names import digest_name
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.offline.queries import get_offline_answer
 from portal.signoffs.rounds.queries import get_roll_line
-from portal.signoffs.schedule.changes import get_letter_changes
-from portal.signoffs.schedule.entries import list_entries
+from portal.signoffs.signed_works.changes import get_letter_changes
+from portal.signoffs.signed_works.entries import list_entries
 from portal.works import service as works
 from tests.application.access.world import PASSWORD, World
 from tests.support.scenarios.images import make_image
@@ -508,7 +508,7 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.request_works": {"name": "Colleague", "email": "colleague@company.example"},
     "signoffs.remove_works": {"work": "1"},
     "signoffs.provide_works": lambda _world: {"file": _file(_CSV, "works.csv")},
-    # Its only redirect is to a locked list. tests/signoffs/schedule/test_earlier_lists.py reuses a real one.
+    # Its only redirect is to a locked list. tests/signoffs/signed_works/test_earlier_lists.py reuses a real one.
     "signoffs.reuse_works": {"list": "unknown"},
     "signoffs.upload_works": lambda _world: {"file": _file(_CSV, "works.csv")},
     "signoffs.what_if": {},

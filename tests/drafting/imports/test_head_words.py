@@ -21,8 +21,8 @@ from portal.drafting.imports.reader import build_letter, import_text
 from portal.drafting.imports.service import _drop_recipient_blocks, set_subject
 from portal.drafting.text.document import BlockKind, SubjectStyle
 from portal.letters.pdf.page_template import LayoutContext
-from portal.letters.pdf.v5.letter_text import LetterText
-from portal.letters.pdf.v5.opening import layout_opening
+from portal.letters.pdf.parts.letter_text import LetterText
+from portal.letters.pdf.parts.opening import layout_opening
 from portal.lib.pdf.pagination import TextBlock
 from tests.letters.pdf.form_records import make_record
 

@@ -19,9 +19,9 @@ from portal.drafting.text.blocks import Heading, list_entries
 from portal.drafting.text.document import BlockKind
 from portal.drafting.text.inline import to_plain_text
 from portal.letters.pdf.page_template import LayoutContext
-from portal.letters.pdf.v5.body import layout_cc
-from portal.letters.pdf.v5.letter_text import LetterText
-from portal.letters.pdf.v5.opening import layout_opening
+from portal.letters.pdf.parts.body import layout_cc
+from portal.letters.pdf.parts.letter_text import LetterText
+from portal.letters.pdf.parts.opening import layout_opening
 from portal.lib.pdf.pagination import TextBlock
 from tests.letters.pdf.form_records import make_record
 from tests.support.tiers import SOAK

@@ -22,7 +22,7 @@ from portal.letters.issuance import cancellation
 from portal.letters.issuance import service as issuance
 from portal.letters.preflight import service as preflight
 from portal.signoffs import service as signoffs
-from portal.signoffs.schedule.entries import list_entries
+from portal.signoffs.signed_works.entries import list_entries
 from tests.letters.histories import oracle
 from tests.letters.histories.world import COMPANIES, JOINED, World
 from tests.lib.pdf.poppler import extract_pdf_text

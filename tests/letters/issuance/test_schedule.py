@@ -9,10 +9,10 @@ from pyhanko.pdf_utils.reader import PdfFileReader
 from portal import db
 from portal.core import layouts
 from portal.letters.issuance import snapshot
+from portal.letters.pdf.legacy import annexes
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.pdf.page_template import WIDTH, LayoutContext
-from portal.letters.pdf.v3 import annexes
-from portal.letters.pdf.v5.schedule import layout_schedule
+from portal.letters.pdf.parts.schedule import layout_schedule
 from portal.letters.record.schedule import ScheduleRow, write_schedule
 from portal.lib.pdf.tables import TableBlock
 from portal.rehearsal.scenario import submit_works_file

@@ -6,9 +6,9 @@ import pytest
 
 from portal.core.annexes import assign_annex_letters
 from portal.letters.pdf.page_template import LayoutContext
-from portal.letters.pdf.v5.assembly import layout_letter
-from portal.letters.pdf.v5.exhibits import layout_exhibits
-from portal.letters.pdf.v5.schedule import layout_schedule
+from portal.letters.pdf.parts.assembly import layout_letter
+from portal.letters.pdf.parts.exhibits import layout_exhibits
+from portal.letters.pdf.parts.schedule import layout_schedule
 from portal.letters.record import editions, schema
 from portal.letters.record.schedule import read_schedule
 from portal.lib.pdf.pagination import TextBlock

@@ -11,8 +11,8 @@ from portal.core.digest import digest_bytes
 from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.pdf.page_template import FRAME, LayoutContext
-from portal.letters.pdf.v5.signatories import layout_signatories
-from portal.letters.pdf.v5.verification_line import add_verification_line
+from portal.letters.pdf.parts.signatories import layout_signatories
+from portal.letters.pdf.parts.verification_line import add_verification_line
 from portal.letters.record.editions import editions_differ, project_record
 from portal.letters.record.schema import Consent, EditionKind, ExhibitRecord, build_full_record
 from portal.lib.pdf.images import describe_image, read_image

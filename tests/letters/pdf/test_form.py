@@ -8,9 +8,9 @@ from PIL import Image
 
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.pdf.page_template import LayoutContext
-from portal.letters.pdf.v5.body import layout_signed_text
-from portal.letters.pdf.v5.opening import list_addressee_lines
-from portal.letters.pdf.v5.text import TextLayout
+from portal.letters.pdf.parts.body import layout_signed_text
+from portal.letters.pdf.parts.opening import list_addressee_lines
+from portal.letters.pdf.parts.text import TextLayout
 from portal.lib.pdf.images import describe_image, read_image
 from portal.lib.pdf.page_balance import paginate_balanced
 from portal.lib.pdf.pagination import DrawingBlock

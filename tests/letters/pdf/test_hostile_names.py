@@ -200,7 +200,7 @@ def test_officer_with_an_unprintable_name_cannot_countersign(carried, name):
 def test_no_number_is_reserved_for_a_letter_with_an_unprintable_officer_name(carried, tmp_path, monkeypatch):
     """The signature may predate the check. Sealing would then fail and be retried forever."""
     rename_officer(carried, "試験 花子𠀀")
-    monkeypatch.setattr("portal.signoffs.countersign._require_printable", lambda _texts: None)
+    monkeypatch.setattr("portal.signoffs.countersigning.service._require_printable", lambda _texts: None)
     carried.countersign()
     installation = open_test_installation(tmp_path / "installation")
     with pytest.raises(PortalError, match=r"U\+20000.*花子𠀀"):

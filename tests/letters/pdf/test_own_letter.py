@@ -8,7 +8,7 @@ import pytest
 from portal.letters.issuance.snapshot import complete_delivery
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.pdf.page_template import LayoutContext
-from portal.letters.pdf.v5.body import layout_cc
+from portal.letters.pdf.parts.body import layout_cc
 from portal.letters.record import editions, schema
 from portal.letters.record.dates import format_local_dates
 from portal.letters.record.schedule import write_schedule

@@ -8,8 +8,8 @@ from pyhanko.pdf_utils.reader import PdfFileReader
 
 from portal.letters.pdf.letter import render_letter_pdf, render_text_pdf
 from portal.letters.pdf.page_template import WIDTH, LayoutContext
-from portal.letters.pdf.v5.conventions import format_person_name
-from portal.letters.pdf.v5.letter_text import LetterText
+from portal.letters.pdf.parts.conventions import format_person_name
+from portal.letters.pdf.parts.letter_text import LetterText
 from portal.letters.record.images import iter_image_refs
 from portal.lib.pdf.images import describe_image, read_image
 from tests.letters.pdf.form_records import OFFICER, RECORD, SCHEDULE, assert_in_order, make_record, read_pages

@@ -7,8 +7,8 @@ import pytest
 
 from portal.letters.pdf.letter import render_text_pdf
 from portal.letters.pdf.page_template import FRAME, SIZE, LayoutContext
-from portal.letters.pdf.v5.body import layout_signed_text
-from portal.letters.pdf.v5.signature import layout_signature_block
+from portal.letters.pdf.parts.body import layout_signed_text
+from portal.letters.pdf.parts.signature import layout_signature_block
 from portal.lib.pdf.canvas import BLACK, PdfCanvas
 from portal.lib.pdf.pagination import TextBlock
 from tests.letters.pdf.form_records import RECORD, make_record, read_pages

@@ -46,7 +46,9 @@ def build_record(layout=15, **changes):
 def test_letter_is_drawn_without_zone_data(monkeypatch, draft, expected):
     projection, _ = project_record(build_record(draft=draft), EditionKind.addressee, ())
     projection["time_zone"] = "Atlantis/Unknown"  # Any lookup fails, wherever it is made.
-    monkeypatch.setattr("portal.letters.pdf.v5.conventions.ZoneInfo", Mock(side_effect=ZoneInfoNotFoundError))
+    monkeypatch.setattr(
+        "portal.letters.pdf.parts.conventions.ZoneInfo", Mock(side_effect=ZoneInfoNotFoundError)
+    )
     text = " ".join(extract_pdf_text(render_letter_pdf(projection, b""), "-raw").split())
     assert "1 July 2025, 00:34 (UTC-02:30)" in text
     assert "30 November 2025, 23:34 (UTC-03:30)" in text

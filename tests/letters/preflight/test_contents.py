@@ -23,7 +23,7 @@ from tests.letters.issuance.test_countersign_and_issue import sign_and_issue
 from tests.letters.world import open_test_installation
 from tests.reports.test_stats import record_statements
 from tests.signoffs.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
-from tests.signoffs.schedule.test_signed_works import OLD, list_claim_keys, run_as, submit
+from tests.signoffs.signed_works.test_signed_works import OLD, list_claim_keys, run_as, submit
 from tests.support.scenarios.comments import post_comment
 from tests.support.scenarios.voting_site import Site
 

@@ -19,7 +19,7 @@ from portal.letters.jobs import register_jobs
 from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
-from portal.signoffs.schedule.entries import list_entries
+from portal.signoffs.signed_works.entries import list_entries
 from tests.application.small_app import client_of, submit
 from tests.letters.register.issued import SILENT, is_accessible, issue_letter, issue_open_vote
 from tests.signoffs.requests.helpers import (

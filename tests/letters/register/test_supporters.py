@@ -18,13 +18,13 @@ from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.letters.register.addenda import LetterAddenda, SupporterGroup
 from portal.sending.sign_on.queue import find_queue
 from portal.signoffs import service as signoffs
-from portal.signoffs import supporters
 from portal.signoffs.consents import Naming
-from portal.signoffs.receipts import layout_v2
+from portal.signoffs.receipts.layouts import v2 as layout_v2
 from portal.signoffs.receipts.pdf import render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from portal.signoffs.receipts.verification import verify_proof_document
 from portal.signoffs.requests import tokens
+from portal.signoffs.sign_on import supporters
 from portal.signoffs.sign_on.links import open_link
 from tests.application.small_app import client_of
 from tests.bench.query_counter import count_queries

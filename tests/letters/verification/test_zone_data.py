@@ -104,7 +104,7 @@ def test_letter_that_prints_another_instant_is_not_genuine(monkeypatch):
     projection, schedule = make_projection(14)
     with monkeypatch.context() as patch:
         patch.setattr(
-            "portal.letters.pdf.v5.exhibits._format_capture_time",
+            "portal.letters.pdf.parts.exhibits._format_capture_time",
             lambda _letter, _at: "1 December 2026, 13:00 (UTC-08:00)",
         )
         unsealed = render_letter_pdf(projection, schedule)

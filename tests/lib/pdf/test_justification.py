@@ -2,7 +2,7 @@
 
 import pytest
 
-from portal.letters.pdf.v5.text import TextLayout
+from portal.letters.pdf.parts.text import TextLayout
 from portal.lib.pdf.text.font_fallback import total_width
 from portal.lib.pdf.text.line_breaks import NO_LINE_START
 

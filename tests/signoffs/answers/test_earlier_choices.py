@@ -8,10 +8,10 @@ from portal import db
 from portal.core.digest import digest_of
 from portal.members.models import Merged
 from portal.signoffs import service as signoffs
-from portal.signoffs import supporters
 from portal.signoffs.answers.history import get_earlier_consents
 from portal.signoffs.consents import Naming
 from portal.signoffs.models import Signoff
+from portal.signoffs.sign_on import supporters
 from portal.signoffs.voiding.service import void_approval
 from tests.signoffs.scenario import AT, CONSENTS, make_answer
 

@@ -14,7 +14,7 @@ from portal.core.permissions import Role
 from portal.members.models import Merged
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.later_naming import limit_naming
-from portal.signoffs.schedule.entries import list_entries, require_entries_seen
+from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
 from portal.works.service import ScheduleRow
 from tests.signoffs.scenario import AT, CONSENTS
 
@@ -56,7 +56,7 @@ def test_officers_list_counts_only_works_that_are_printed(scenario, monkeypatch)
         for owner in scenario.member_ids
         for consent in ("public", "withheld")
     ]
-    monkeypatch.setattr("portal.signoffs.schedule.snapshots.build_round_schedule", lambda *_: rows)
+    monkeypatch.setattr("portal.signoffs.signed_works.snapshots.build_round_schedule", lambda *_: rows)
     works = {entry.line.member_id: entry.works for entry in db.fetch(list_entries, scenario.round, AT)}
     assert [works[key] for key in scenario.member_ids] == [1, 0, 0]
 

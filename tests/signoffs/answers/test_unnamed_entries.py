@@ -9,14 +9,14 @@ from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
 from portal.letters.record.supporters import list_all_named
 from portal.members.models import Member, Merged
-from portal.signoffs import supporters
 from portal.signoffs.answers.entry import build_own_entry
 from portal.signoffs.answers.later_naming import limit_naming
 from portal.signoffs.answers.narrowing import narrow_signoff_rows
 from portal.signoffs.consents import Naming
 from portal.signoffs.models import Signoff
-from portal.signoffs.schedule.entries import list_entries
 from portal.signoffs.service import cancel_round
+from portal.signoffs.sign_on import supporters
+from portal.signoffs.signed_works.entries import list_entries
 from tests.signoffs.scenario import make_answer
 from tests.support.disclosure import HIDDEN, Campaign
 

@@ -15,12 +15,13 @@ from portal.core.errors import Conflict, StaleDataError, ValidationError
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
-from portal.signoffs import supporters, tally
+from portal.signoffs import tally
 from portal.signoffs.answers.later_naming import limit_naming
 from portal.signoffs.consents import Naming
 from portal.signoffs.corrections import objections
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.preconditions import get_current_digests
+from portal.signoffs.sign_on import supporters
 from portal.works import service as works
 from portal.works.lists.service import reopen_list
 from tests.letters.world import open_test_installation

@@ -10,7 +10,7 @@ from portal.drafting import service as drafting
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.letters.pdf.certificate import render_certificate_pdf
-from portal.signoffs import consents, supporters, tally
+from portal.signoffs import consents, tally
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.history import find_last_approved_revision
 from portal.signoffs.answers.recording import build_receipt_view
@@ -21,6 +21,7 @@ from portal.signoffs.models import Signoff
 from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.rounds import frame
+from portal.signoffs.sign_on import supporters
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.signoffs.scenario import AT, BOTH_LEVELS, CONSENTS, make_answer

@@ -11,9 +11,9 @@ from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequir
 from portal.drafting import working_copy
 from portal.members.service import member_names
 from portal.signoffs import service as signoffs
-from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.corrections import objections
 from portal.signoffs.corrections import service as corrections
+from portal.signoffs.corrections.amendment_rules import AnswerValidity
 from portal.signoffs.corrections.classifier import ChangeCategory, FlaggedChange
 from portal.signoffs.corrections.edits import LetterEdit
 from portal.signoffs.corrections.models import Amendment

@@ -30,7 +30,7 @@ from portal.signoffs.requests.links import VALID_AFTER_DEADLINE
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.models import SignOnRequest
-from portal.signoffs.supporters import list_supporters
+from portal.signoffs.sign_on.supporters import list_supporters
 from tests.signoffs.histories.expected import CONFLICT
 from tests.signoffs.histories.invariants import NAMING_BY_EDITION
 from tests.signoffs.histories.setup_steps import BaseCampaignMachine

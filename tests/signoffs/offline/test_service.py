@@ -34,8 +34,8 @@ from portal.signoffs.offline.queries import (
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.receipts.labels import describe_receipt_answer, summarize_receipt
-from portal.signoffs.schedule.earlier_lists import provide_list
-from portal.signoffs.schedule.entries import list_entries
+from portal.signoffs.signed_works.earlier_lists import provide_list
+from portal.signoffs.signed_works.entries import list_entries
 from portal.works.fields.work import WorkRow
 from tests.sending.sign_on_visitor import read_emails
 from tests.signoffs.scenario import AT, CONSENTS, STRICT, make_submission

@@ -2,7 +2,7 @@
 
 import pytest
 
-from portal.signoffs.receipts import layout_v5
+from portal.signoffs.receipts.layouts import v5
 from portal.signoffs.receipts.pdf_verification import SPECIMENS
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 
@@ -16,7 +16,7 @@ def proof():
 
 
 def read(proof, language="en"):
-    return strip_whitespace(extract_pdf_text(layout_v5.render_pdf(proof, language), "-raw"))
+    return strip_whitespace(extract_pdf_text(v5.render_pdf(proof, language), "-raw"))
 
 
 def test_receipt_names_the_recipients_in_the_words_of_its_page(proof):

@@ -16,9 +16,9 @@ from portal.identity.login.password_reset import JOB
 from portal.jobs.models import Job
 from portal.members import service as members
 from portal.signoffs import service as signoffs
-from portal.signoffs.receipts import layout_v2
 from portal.signoffs.receipts.labels import describe_receipt_authority
-from portal.signoffs.receipts.layout_v2_labels import WordingV2
+from portal.signoffs.receipts.layouts import v2 as layout_v2
+from portal.signoffs.receipts.layouts.v2_labels import WordingV2
 from portal.signoffs.requests import scope
 from portal.signoffs.requests import service as requests
 from portal.tasks import service as tasks

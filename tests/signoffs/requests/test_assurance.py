@@ -12,8 +12,8 @@ from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.signoffs import service as signoffs
-from portal.signoffs.receipts import layout_v2
-from portal.signoffs.receipts.layout_v2_labels import WordingV2
+from portal.signoffs.receipts.layouts import v2 as layout_v2
+from portal.signoffs.receipts.layouts.v2_labels import WordingV2
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.seat_check import needs_second_person

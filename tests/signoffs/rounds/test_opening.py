@@ -15,9 +15,9 @@ from portal.sending.review import build_review
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.shortfall import ApprovalShortfall
 from portal.signoffs.rounds.readiness import allows_opening
+from tests.signoffs.countersigning.test_service import enable_separation_of_duties
 from tests.signoffs.rounds.review_form import read_review_form
 from tests.signoffs.scenario import AT, make_submission
-from tests.signoffs.test_countersign import enable_separation_of_duties
 from tests.support.scenarios.voting_site import check_before_sending, open_vote, site  # noqa: F401 - a fixture
 
 # --- Checks ---

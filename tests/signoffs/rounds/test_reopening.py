@@ -18,7 +18,7 @@ from portal.members.dto import Recipient
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.rules import parse_rule
 from portal.signoffs.rounds import closing, progress, reminders, reopening
-from portal.signoffs.schedule.snapshots import list_snapshots
+from portal.signoffs.signed_works.snapshots import list_snapshots
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import AT, DEADLINE
 from tests.support.queued_mail import list_mail

@@ -11,7 +11,7 @@ from portal.core.permissions import Role
 from portal.identity.models import Person
 from portal.members import service as members
 from portal.signoffs import service as signoffs
-from portal.signoffs.schedule.removal import WorksRemoval, remove_works
+from portal.signoffs.signed_works.removal import WorksRemoval, remove_works
 from portal.signoffs.voiding.service import void_approval
 from portal.works.service import get_latest_submission
 from tests.signoffs.requests.helpers import configure, latest_token, start_code_session

@@ -14,11 +14,10 @@ from portal.notifications.mailer import get_mailer
 from portal.notifications.models import Message
 from portal.rehearsal.scenario import seal_letter
 from portal.signoffs import service as signoffs
-from portal.signoffs import supporters
 from portal.signoffs.consents import Naming
 from portal.signoffs.requests import service as requests
-from portal.signoffs.schedule.entries import list_entries, require_entries_seen
-from portal.signoffs.sign_on import links
+from portal.signoffs.sign_on import links, supporters
+from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
 from tests.faults.clients import hidden_fields
 from tests.signoffs.requests.helpers import configure
 from tests.support.scenarios import corrections as correcting

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from portal import db
 from portal.drafting.models import Comment
 from portal.signoffs import service
-from portal.signoffs.schedule.confirmation import find_unsigned_lists
+from portal.signoffs.signed_works.confirmation import find_unsigned_lists
 from portal.works import service as works
 from tests.signoffs.views.browsing import Page, open_link, sign
 from tests.support.scenarios import link_signer, voting_site

@@ -19,7 +19,7 @@ from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
 from portal.notifications.content.rendering import render_email
 from portal.signoffs import service as signoffs
-from portal.signoffs.receipts import layout_v1
+from portal.signoffs.receipts.layouts import v1 as layout_v1
 from portal.signoffs.receipts.pdf import render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from portal.signoffs.receipts.verification import verify_logged, verify_proof_document

@@ -1,0 +1,1 @@
+"""The parts of a letter from layout 5 on. `portal.letters.pdf.parts.assembly` puts them in order."""

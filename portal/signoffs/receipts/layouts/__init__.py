@@ -1,0 +1,1 @@
+"""The frozen layouts of a receipt, with their labels."""

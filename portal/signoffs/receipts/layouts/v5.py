@@ -1,0 +1,130 @@
+"""Receipt layout 5: layout 4 in the words of the receipt's web page, with the recipients.
+
+Verification renders a receipt again and compares bytes, so this module must not change once it is released.
+It reads nothing of the frame's exhibits, whose keys depend on the letter's layout.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from datetime import date
+from functools import partial
+from typing import Any, Final
+
+from portal.drafting.text.document import Block, BlockKind, Document
+from portal.drafting.text.redline import DiffKind, DiffPiece, RedlineRow
+from portal.signoffs.receipts.document import get_printed_person, is_sign_on
+from portal.signoffs.receipts.layouts import v1, v2, v3, v4
+from portal.signoffs.receipts.layouts.v1_labels import Wording
+from portal.signoffs.receipts.layouts.v5_labels import WordingV5, format_day
+
+_ANSWER_ROWS: Final = (
+    *("status", "voided_by", "voided_reason"),
+    *("member", "supporter", "answer", "placed", "answered_by", "job_title", "latin_name", "printed"),
+    *("channel", "recorded_by", "after_number", "carried", "reason"),
+    *("letter", "statement", "supplements", "text", "recipient", "recipients", "cc", "works"),
+    *("authority", "authority_document", "authority_verified_by", "authority_stated_by"),
+    *("authority_declared", "signing_authority", "prepared_by", "requested_by", "requested_to"),
+    *("signed_through", "address_confirmed", "accepted_by", "assurance"),
+)
+_DETAIL_ROWS: Final = (
+    *("signed_in_with", "confirmed_with", "text_digest", "frame_digest", "works_digest"),
+    *("consents_digest", "answer_digest", "voided_digest"),
+)
+"""The rows of the two tables, in print order. A row without a value is left out."""
+
+
+def render_pdf(proof: Mapping[str, Any], language: str) -> bytes:
+    """Render a proof document in one of layout 2's languages."""
+    wording = WordingV5(language, v3.WordingV3(language))
+    values = _collect_values(proof, wording)
+    style = v1.PageStyle(
+        list_details=lambda *_: [(key, values.get(key, "")) for key in _DETAIL_ROWS],
+        footer="{title}",
+        consent="{label}：{choice}" if language == "ja" else "{label}: {choice}",
+    )
+    rows = [(key, values.get(key, "")) for key in _ANSWER_ROWS]
+    return v1.render_pages(proof, wording, partial(_list_letter_lines, wording), lambda *_: rows, style=style)
+
+
+def _collect_values(proof: Mapping[str, Any], wording: Wording) -> dict[str, str]:
+    """Return the value of each row: layout 4's, unless this layout replaces it."""
+    receipt, voiding = proof["receipt"], proof.get("voiding")
+    act = receipt["act"]
+    values = dict(v4.list_rows(voiding, receipt, wording)) | dict(v1.list_digest_rows(receipt))
+    values["supporter" if act.get("supporter") else "member"] = _join_names(act["member"]["names"], wording)
+    if not receipt["frame"]["addressee"]["names"]:
+        values["statement"] = values.pop("letter")
+    values |= _list_letter_rows(receipt, wording)
+    if voiding:
+        values["voided_reason"] = voiding["receipt"]["act"]["reason"]
+    if submission := act["submission"]:
+        values["works"] = f"{submission['works']:,}" if act["consents"] else ""
+        values["works_digest"] = submission["digest"]
+    if "voided" not in act:  # In a voiding, the company gave no answer.
+        values |= _list_answer_rows(act, wording)
+    return values
+
+
+def _join_names(names: Mapping[str, str], wording: Wording) -> str:
+    """Join the distinct names, starting with the one in the reader's language."""
+    codes = sorted(names, key=lambda code: (code != wording.language, code))
+    return " / ".join(dict.fromkeys(names[code] for code in codes if names[code]))
+
+
+def _list_letter_rows(receipt: Mapping[str, Any], wording: Wording) -> Iterator[tuple[str, str]]:
+    addressee = receipt["frame"]["addressee"]
+    yield "text", wording.format_phrase("text.revision", number=receipt["revision"]["number"])
+    if addressee["names"]:
+        yield "recipient", _join_names(addressee["names"], wording)
+        yield from ((key, "; ".join(addressee.get(key) or ())) for key in ("recipients", "cc"))
+    if original := receipt["frame"].get("supplements"):
+        day = format_day(date.fromisoformat(original["date"]), wording.language)
+        yield (
+            "supplements",
+            wording.format_phrase("supplements.letter", reference=original["reference"], day=day),
+        )
+
+
+def _list_answer_rows(act: Mapping[str, Any], wording: Wording) -> Iterator[tuple[str, str]]:
+    evidence, format_time = act["evidence"], Wording(wording.language).format_time
+    request, record = evidence.get("signature_request") or {}, evidence.get("authority_record") or {}
+    if recorded := act.get("recorded"):
+        yield "placed", format_time(recorded["said_at"])
+        yield "channel", wording.format_phrase(f"channel.{recorded['channel']}")
+        staff = dict.fromkeys(recorded[step]["person"]["name"] for step in ("entered", "confirmed"))
+        yield "recorded_by", f"{', '.join(staff)} {wording.format_time(evidence['signed_at'])}"
+    else:
+        yield "placed", format_time(request["confirmed_at"] if is_sign_on(act) else evidence["signed_at"])
+        if day := record.get("document_date"):
+            yield "authority_document", format_day(date.fromisoformat(day), wording.language)
+        if request.get("declared_at") and not is_sign_on(act):
+            yield "authority_declared", format_time(request["declared_at"])
+    if act.get("job_title") != evidence.get("authority"):
+        yield "job_title", act.get("job_title", "")
+    if not get_printed_person(act):
+        yield "latin_name", (act.get("printed") or {}).get("signer", {}).get("latin_name", "")
+    if act["reservation"]:  # The reason then has no heading of its own.
+        yield "reason", act["reason"]
+    if carried := act.get("carried"):
+        yield "carried", format_time(carried["at"])
+    if act.get("after_number"):
+        yield "after_number", wording.format_phrase("after_number.effect")
+
+
+def _list_letter_lines(wording: Wording, letter: Document, language: str) -> Iterator[RedlineRow]:
+    if letter.pdf:
+        return v4.list_letter_lines(wording, letter, language)
+    return v2.list_letter_lines(letter, language, list_pieces=_list_pieces)
+
+
+def _list_pieces(block: Block, language: str) -> Iterator[DiffPiece]:
+    """Yield a block's text, marking an image's description and writing a deadline in words."""
+    wording = WordingV5(language, Wording(language))
+    if block.kind is BlockKind.image:
+        yield DiffPiece(DiffKind.same, wording.format_phrase("image"))
+    yield from v2.list_block_pieces(replace(block, deadline=None), language)
+    if block.deadline:
+        deadline = wording.format_phrase("deadline", day=format_day(block.deadline, language))
+        yield DiffPiece(DiffKind.same, f"\n{deadline}")

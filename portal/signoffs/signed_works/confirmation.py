@@ -1,0 +1,117 @@
+"""Ask a member to sign again when it submits a works list that its approval does not cover."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from datetime import datetime
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.permissions import Role
+from portal.signoffs import emails, tally
+from portal.signoffs.dto import RoundView, SignoffView
+from portal.signoffs.rounds.frame import has_schedule
+from portal.signoffs.rounds.queries import list_unissued_rounds
+from portal.signoffs.signed_works.missing_titles import find_missing_titles
+from portal.works import service as works
+from portal.works.lists.service import list_waiting_member_ids
+from portal.works.submissions.latest import mark_reopened
+from portal.works.submissions.removal import is_covered
+
+
+def find_unsigned_lists(
+    session: Session,
+    view: RoundView,
+    signoffs: Iterable[SignoffView],
+    submissions: Mapping[str, works.SubmissionView] | None = None,
+) -> dict[str, works.SubmissionView | None]:
+    """Return, by member id, the current submissions that differ from what these approvals cover.
+
+    A list that its member reopened is included once the letter would lack a title. One that staff returned is
+    not, because it cannot be signed, and works that staff removed need no new signature. Pass the members'
+    latest *submissions* if they are already loaded. The caller checks access.
+
+    The value is None if the only change is a list that waits to be submitted (see `find_waiting_signers`).
+    """
+    signed = {signoff.member_id: signoff for signoff in signoffs if signoff.approves}
+    if not signed or not has_schedule(view.frame):
+        return {}
+    if submissions is None:
+        submissions = works.get_latest_submissions_for(session, view.campaign_id, signed)
+    waiting = find_waiting_signers(session, view, signed.values())
+    unsigned: dict[str, works.SubmissionView | None] = dict.fromkeys(waiting)
+    for member_id, latest in mark_reopened(session, submissions).items():
+        if member_id not in signed or latest.state is works.ListState.returned:
+            continue
+        signoff = signed[member_id]
+        if latest.state is works.ListState.draft:
+            missing = find_missing_titles(session, view.id, view.campaign_id, [signoff])
+            has_changed = any(titles.unsigned or titles.removed for titles in missing.values())
+        else:
+            has_changed = not is_covered(session, latest, signoff.submission_digest, signoff.submission_id)
+        if has_changed:
+            unsigned[member_id] = submissions[member_id]
+    return unsigned
+
+
+def find_waiting_signers(session: Session, view: RoundView, signoffs: Iterable[SignoffView]) -> list[str]:
+    """Return the members that agreed to a listing, but whose previewed file or first list is unsubmitted."""
+    return [
+        signoff.member_id
+        for signoff in signoffs
+        if signoff.consents
+        and signoff.consents.listing != "withheld"
+        and signoff.member_id in list_waiting_member_ids(session, view.campaign_id)
+    ]
+
+
+def awaits_titles(view: RoundView, answer: SignoffView | None) -> bool:
+    """Return True for a recorded approval that covers no works list, unless it refused a listing."""
+    if not (answer and answer.recorded and answer.consents and has_schedule(view.frame)):
+        return False
+    return view.is_standard and not answer.works and answer.consents.listing != "withheld"
+
+
+def find_round_awaiting_titles(
+    session: Session, campaign_id: str, member_id: str, at: datetime
+) -> str | None:
+    """Return the id of an open round in which staff can record the member's titles. Callers check access."""
+    for view in list_unissued_rounds(session, member_id):
+        answer = tally.get_latest_answers_for(session, view.id, [member_id]).get(member_id)
+        if view.campaign_id == campaign_id and view.accepts_answers(at) and awaits_titles(view, answer):
+            return view.id
+    return None
+
+
+def handle_list_submitted(act: Actor, payload: Mapping[str, Any]) -> None:
+    """Run `works.LIST_SUBMITTED_JOB`. Idempotent."""
+    db.run(report_unsigned_list, act, campaign_id=payload["campaign_id"], member_id=payload["member_id"])
+
+
+def report_unsigned_list(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> None:
+    """Email the member's signatories once per submission and unnumbered letter whose approval predates it."""
+    for view in list_unissued_rounds(session, member_id):
+        if view.campaign_id != campaign_id:
+            continue
+        answers = tally.list_signoff_history(session, view.id, member_id)[-1:]
+        for submission in filter(None, find_unsigned_lists(session, view, answers).values()):
+            # Staff record such titles next, and the company is told then.
+            if not (submission.by_staff and view.accepts_answers(act.at) and awaits_titles(view, answers[0])):
+                notify_list_changed(session, act, view, member_id, about=submission.id)
+
+
+def notify_list_changed(session: Session, act: Actor, view: RoundView, member_id: str, *, about: str) -> None:
+    """Email the member's signatories, including a requested signer, what the change means for the letter."""
+    emails.notify_members(
+        session,
+        act,
+        template="signoffs/works_replaced",
+        round_=view,
+        member_ids=[member_id],
+        roles=(Role.signatory,),
+        about=about,
+        context={"closed": not view.accepts_answers(act.at)},
+    )

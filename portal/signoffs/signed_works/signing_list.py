@@ -1,0 +1,198 @@
+"""Submit the works that a signing form shows: typed titles, a saved list or an earlier case's list."""
+
+from __future__ import annotations
+
+import unicodedata
+from collections import Counter
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, replace
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, StaleDataError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.drafting import service as drafting
+from portal.drafting.discussion.comments import has_written
+from portal.signoffs.answers.confirmation import find_list_to_offer
+from portal.signoffs.answers.participation import (
+    comment_on_letter,
+    get_default_listing,
+    get_own_stage,
+    join_letter,
+    take_part,
+)
+from portal.signoffs.models import Round
+from portal.signoffs.rounds.queries import build_round_view
+from portal.signoffs.signed_works.earlier_lists import copy_earlier_list
+from portal.signoffs.signed_works.typed_titles import split_quoted_titles, strip_list_markers
+from portal.works import service as works
+from portal.works.fields.columns import WorkField
+from portal.works.fields.validation import WorkColumns, parse_work_columns
+from portal.works.lists import service as lists
+from portal.works.lists.earlier_restrictions import inherit_listings
+from portal.works.lists.signed import explain_list_lock
+
+
+class UnseenListError(StaleDataError):
+    """The company has a list that the form did not show."""
+
+    def __init__(self) -> None:
+        super().__init__(msg("The list has changed since you opened it. Review it and try again."))
+
+
+class PastedTableError(ValidationError):
+    """The text has several columns, so it must be imported as a table."""
+
+
+@dataclass(frozen=True)
+class ListEntry:
+    """The works part of a signing form.
+
+    ``shown`` is the digest of the submission, or the version of the saved list, that the form displayed.
+    ``earlier_id`` is the submission from another case that the signer chose to reuse.
+    ``left_out`` has the typed titles that the signer saw left out and did not keep.
+    ``earlier_left_out`` has the keys of the reused works that the signer unticked.
+    ``awaits_offer`` means that the form could not show an earlier list.
+    ``remarks`` has the left-out lines that go to staff as a comment.
+    """
+
+    titles: str
+    shown: str
+    earlier_id: str
+    left_out: Collection[str] = ()
+    earlier_left_out: Collection[str] = ()
+    awaits_offer: bool = False
+    remarks: str = ""
+
+
+def parse_titles(text: str) -> list[works.WorkRow]:
+    """Return a work for each distinct title. Raises `ValidationError` for a line that cannot be one."""
+    return list({_normalize_title(row.title): row for row in _parse_lines(text)}.values())
+
+
+def list_repeated_titles(text: str) -> list[str]:
+    """Return the titles that were typed more than once. `parse_titles` makes one work of each."""
+    counts = Counter(_normalize_title(row.title) for row in _parse_lines(text))
+    return [row.title for row in parse_titles(text) if counts[_normalize_title(row.title)] > 1]
+
+
+def _parse_lines(text: str) -> WorkColumns:
+    lines = {number: line.strip() for number, line in enumerate(text.splitlines(), 1) if line.strip()}
+    numbers, titles, problems = [], [], []
+    for number, line in zip(lines, strip_list_markers(list(lines.values())), strict=True):
+        if "\t" in line:
+            message = msg(
+                "Line %(line)s has several columns. Paste only the titles, or upload the spreadsheet.",
+                line=number,
+            )
+            raise PastedTableError([FieldError("works_titles", message)])
+        for title in split_quoted_titles(line):
+            numbers.append(number)
+            titles.append(title)
+    rows, _valid = parse_work_columns(
+        {WorkField("title"): titles},
+        numbers,
+        lambda index, _column, error: problems.append(
+            FieldError("works_titles", msg("%(what)s (line %(line)s)", what=error, line=numbers[index]))
+        ),
+    )
+    if problems:
+        raise ValidationError(problems)
+    return rows
+
+
+def _normalize_title(title: str) -> tuple[str, ...]:
+    """Ignore enclosing quotes and character width. Other punctuation may be all that marks a sequel."""
+    return tuple(split_quoted_titles(unicodedata.normalize("NFKC", title)))
+
+
+def is_submitted_by_signing(saved: works.ListView) -> bool:
+    """Return True for a list that is ready. One that was returned or has errors must be corrected first."""
+    return saved.state == "draft" and saved.count > 0 and not saved.to_mend
+
+
+def submit_entry(session: Session, act: Actor, *, round_id: str, entry: ListEntry) -> str | None:
+    """Submit the list with the typed titles added. Return its digest, or None if nothing was submitted.
+
+    Raises `UnseenListError` rather than submit or change a list that the form did not show.
+    """
+    stage = get_own_stage(session, act, round_id=round_id)
+    if stage.round_id != round_id or not stage.is_open(act.at) or not stage.collects_works:
+        return None
+    campaign_id, member_id = stage.campaign_id, act.member_id or ""
+    rows = [row for row in parse_titles(entry.titles) if row.title not in entry.left_out]
+    if not (rows or entry.earlier_id or lists.read_list(session, campaign_id, member_id)):
+        return None
+    if not (rows or entry.earlier_id) and explain_list_lock(session, act, campaign_id):
+        return None  # A colleague can still prepare an answer.
+    if entry.awaits_offer and _omits_earlier_works(session, act, round_id, rows):
+        raise UnseenListError
+    join_letter(session, act, letter_id=stage.letter_id)  # Locks the roll entry.
+    lists.lock_or_create_list(session, act, campaign_id, member_id)
+    saved = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
+    submission = saved.submission if saved.is_submitted else None
+    if submission and not rows:
+        return None  # The sign-off itself checks that this submission was shown.
+    if entry.earlier_id and not submission:
+        copy_earlier_list(
+            session,
+            act,
+            letter_id=stage.letter_id,
+            shown=entry.earlier_id,
+            submit=False,
+            without=entry.earlier_left_out,
+        )
+        saved = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
+        consent = saved.consent
+    elif saved.count and entry.shown != (submission.digest if submission else str(saved.version)):
+        raise UnseenListError
+    else:
+        consent = get_default_listing(session, saved)
+    if not (rows and _add_works(session, act, saved, rows)) and not is_submitted_by_signing(saved):
+        return None
+    return works.submit_list(
+        session, act, campaign_id=campaign_id, member_id=member_id, consent=consent
+    ).digest
+
+
+def send_remarks(session: Session, act: Actor, *, round_id: str, text: str) -> None:
+    """Add *text* as a comment on the whole letter for staff, unless an earlier attempt to answer did so."""
+    revision = drafting.load_revision(session, take_part(session, act, round_id=round_id).revision_id)
+    if not has_written(session, act, revision.id, text):
+        language = drafting.order_languages(revision.document.languages, act.language)[0]
+        comment_on_letter(session, act, revision_id=revision.id, language=language, place=("", ""), text=text)
+
+
+def _omits_earlier_works(session: Session, act: Actor, round_id: str, rows: Sequence[works.WorkRow]) -> bool:
+    """Return True if the signer could reuse a list that has a title which is not among *rows*."""
+    view = build_round_view(session, session.get_one(Round, round_id))
+    earlier = find_list_to_offer(session, act, view, act.member_id or "")
+    if earlier is None or earlier.replaces:
+        return False
+    typed = {_normalize_title(row.title) for row in rows}
+    return any(_normalize_title(row.title) not in typed for row in earlier.load_works(session))
+
+
+def _add_works(session: Session, act: Actor, saved: works.ListView, rows: Sequence[works.WorkRow]) -> bool:
+    """Add the titles that the list lacks. Return False if none."""
+    campaign_id, member_id = saved.campaign_id, saved.member_id
+    draft = lists.get_draft_works(session, act, campaign_id=campaign_id, member_id=member_id)
+    new = select_new_works(session, campaign_id, member_id, rows, draft.fields["title"])
+    if new:
+        lists.reopen_list(session, act, campaign_id=campaign_id, member_id=member_id)
+        works.replace_rows(session, act, campaign_id=campaign_id, member_id=member_id, rows=new, add=True)
+    return bool(new)
+
+
+def select_new_works(
+    session: Session, campaign_id: str, member_id: str, rows: Sequence[works.WorkRow], titles: Sequence[str]
+) -> list[works.WorkRow]:
+    """Return the *rows* that are not among *titles*, with any restriction that they last had."""
+    listed = {part for title in titles for part in _normalize_title(title)}
+    consents = inherit_listings(session, campaign_id, member_id, WorkColumns.from_rows(rows))
+    return [
+        replace(row, consent=consent)
+        for row, consent in zip(rows, consents, strict=True)
+        if not listed.issuperset(_normalize_title(row.title))
+    ]

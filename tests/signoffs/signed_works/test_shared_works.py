@@ -1,0 +1,115 @@
+"""A work on two lists is printed as each company signed it, and a withheld entry is never revealed."""
+
+from dataclasses import replace
+
+import pytest
+
+from portal import db
+from portal.core.errors import Conflict, Forbidden
+from portal.works import service as works
+from portal.works.fields.identifiers import parse_identifier
+from portal.works.service import WorkListing, WorkRow
+from tests.signoffs.scenario import CONSENTS
+from tests.signoffs.signed_works.test_signed_works import draft, run_as, scenario, site, submit
+from tests.support.queued_mail import list_mail
+
+__all__ = ["draft", "scenario", "site"]  # fixtures
+
+SONG = WorkRow("Paper Moon Waltz", identifiers=(parse_identifier("isrc", "JPZZ02600017"),))
+
+
+def sign_with(scenario, member, row=SONG, **choices):
+    submit(scenario, member, row)
+    scenario.sign(member, consents=CONSENTS | choices)
+    notify(scenario, member)
+
+
+def notify(scenario, member):
+    submission = scenario.submissions[scenario.member_ids[member]]
+    works.notify_new_claims(scenario.staff, {"submission_id": submission.id})
+
+
+def list_keys(scenario):
+    return [
+        claim.key
+        for claim in db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
+    ]
+
+
+def ask(scenario, act=None):
+    return db.run(
+        works.ask_claimants, act or scenario.staff, campaign_id=scenario.campaign_id, keys=list_keys(scenario)
+    )
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("layout", [8, 9])
+def test_shared_identifier_removes_works_and_makes_tasks_only_in_an_earlier_round(
+    site, scenario, draft, monkeypatch, layout
+):
+    with monkeypatch.context() as patch:
+        patch.setattr("portal.core.layouts.CURRENT", layout)
+        scenario.open()
+    for member in (0, 1):
+        sign_with(scenario, member)
+    is_earlier = layout == 8
+    status = site.get(scenario.staff, f"/rounds/{scenario.round.id}")
+    assert ("is on several members’ lists" in status) is ("/works/claims" in status) is is_earlier
+    assert (
+        bool(run_as(scenario, 0, works.list_visible_claims)) is bool(list_mail("works/claimed")) is is_earlier
+    )
+    before_closing = draft()[1]
+    scenario.carry(2)
+    assert len(before_closing) == len(draft()[1]) == (0 if is_earlier else 2)
+    claims_page = site.get(scenario.staff, f"/campaigns/{scenario.campaign_id}/works/claims")
+    assert ("printed as signed" in claims_page) is not is_earlier
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(
+    "choices",
+    [
+        None,
+        {"naming": "unnamed"},
+        {"listing": "addressee"},
+        {"row": replace(SONG, consent=WorkListing.withheld)},
+    ],
+    ids=["unsigned", "unnamed", "list-restricted", "work-withheld"],
+)
+def test_entry_that_is_not_public_is_not_revealed_by_an_earlier_round_or_by_staff(
+    scenario, monkeypatch, choices
+):
+    monkeypatch.setattr("portal.core.layouts.CURRENT", 8)
+    scenario.open()
+    if choices:
+        sign_with(scenario, 1, **choices)
+    else:
+        submit(scenario, 1, SONG)
+    sign_with(scenario, 0)
+    with pytest.raises(Conflict):
+        ask(scenario)
+    assert not run_as(scenario, 0, works.list_visible_claims)
+    assert not list_mail("works/claimed")
+    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="The credits.")
+    assert not run_as(scenario, 0, works.list_visible_claims)
+
+
+@pytest.mark.both_databases
+def test_asked_companies_can_answer_and_do_not_notice_a_later_withheld_entry(site, scenario, draft):
+    scenario.open()
+    sign_with(scenario, 0)
+    sign_with(scenario, 1, WorkRow(SONG.title))
+    path = f"/campaigns/{scenario.campaign_id}/works/claims"
+    with pytest.raises(Forbidden):
+        ask(scenario, site.member(0))
+    site.post(scenario.staff, f"{path}/settle", 409, page=path, do="ask")
+    site.post(scenario.staff, f"{path}/settle", page=path, do="ask", key=list_keys(scenario))
+    assert len(list_mail("works/claimed")) == len(draft()[1]) == 2
+    [claim] = run_as(scenario, 0, works.list_visible_claims)
+
+    submit(scenario, 2, replace(SONG, consent=WorkListing.withheld))
+    assert list_keys(scenario) != [claim.key]
+    assert run_as(scenario, 0, works.list_visible_claims) == (claim,)
+    for member in (0, 1):
+        site.post(site.member(member), f"{path}/mark", page=path, do="joint", key=claim.key)
+    assert [len(work.owners) for work in draft()[1]] == [2]
