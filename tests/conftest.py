@@ -385,4 +385,4 @@ def staff() -> Actor:
 @pytest.fixture
 def layout_9(monkeypatch):
     """Send letters in the last layout that omits staff's exhibits if they mention a secret."""
-    monkeypatch.setattr("portal.core.layouts.CURRENT", 9)
+    monkeypatch.setattr("portal.core.letter.layouts.CURRENT", 9)

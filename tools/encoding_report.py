@@ -17,8 +17,8 @@ from pathlib import Path
 
 from babel.messages.mofile import read_mo
 
-from portal.lib.spreadsheets.encodings import decode_text
-from portal.lib.spreadsheets.table import ReadError
+from portal.table_imports.spreadsheets.encodings import decode_text
+from portal.table_imports.spreadsheets.table import ReadError
 from tools.datasets import TEST_DATA
 
 SIZES = {1: 200, 3: 100, 10: 50, 100: 10}

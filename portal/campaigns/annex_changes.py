@@ -5,7 +5,7 @@ from __future__ import annotations
 from sqlalchemy.orm import Session
 
 from portal.campaigns.models import Campaign
-from portal.core.annexes import AnnexKind
+from portal.core.letter.annexes import AnnexKind
 
 
 def record_annex_change(session: Session, campaign_id: str, kind: AnnexKind) -> None:

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.recipient_lines import get_recipient_lines, list_recipient_blocks
+from portal.core.letter.recipient_lines import get_recipient_lines, list_recipient_blocks
 from portal.lib.company_names import get_legal_key, strip_legal_form
 from portal.lib.name_changes import NameChange, compare_spellings
 from portal.members.registry.printing import check_address, check_printable

@@ -56,15 +56,15 @@ from portal.campaigns.signing_rounds import has_live_round
 from portal.campaigns.works_setting import NO_WORKS_MESSAGE, check_setting_can_change, require_collects_works
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission, system_actor
-from portal.core.annexes import AnnexKind, AnnexLetters, assign_annex_letters
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.core.ids import new_id
+from portal.core.letter.annexes import AnnexKind, AnnexLetters, assign_annex_letters
+from portal.core.letter.statements import is_statement
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
-from portal.core.statements import is_statement
 from portal.members.names import OrderRule
 from portal.members.service import get_association
 
@@ -142,7 +142,7 @@ class CampaignView:
     issuers: tuple[str, ...] = ()
     """The companies marked as joint issuers: member ids, or the keys of signers that are not members yet."""
     exhibits_first: bool = False
-    """True for a case that had an exhibit before the works became Annex A (`portal.core.annexes`)."""
+    """True for a case that had an exhibit before the works became Annex A (`portal.core.letter.annexes`)."""
     annex_changes: tuple[AnnexKind, ...] = ()
     """See `portal.campaigns.annex_changes`."""
 

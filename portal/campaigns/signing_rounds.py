@@ -11,9 +11,9 @@ from portal import db
 from portal.campaigns.case_facts import CHOICES
 from portal.campaigns.letter_options import load_letter_options
 from portal.campaigns.models import Campaign
-from portal.core import layouts
 from portal.core.assurance import Assurance
-from portal.core.layouts import prints_lists_as_signed
+from portal.core.letter import layouts
+from portal.core.letter.layouts import prints_lists_as_signed
 from portal.db import Id, Instant, Json
 
 # These tables belong to higher layers, whose models cannot be imported here. They are only read.

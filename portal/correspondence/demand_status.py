@@ -11,7 +11,7 @@ from datetime import date, datetime
 from enum import StrEnum
 from typing import Any
 
-from portal.drafting.text.inline import to_plain_text
+from portal.document.inline import to_plain_text
 from portal.letters.dto import IssueView
 
 

@@ -42,7 +42,7 @@ from portal.correspondence.earlier_addresses import EarlierAddresses, load_earli
 from portal.correspondence.edition_files import EditionFile, list_edition_files, split_later_files
 from portal.correspondence.models import Delivery, DeliveryChannel, DeliveryState
 from portal.correspondence.service import get_correspondence_issue, hide_secret_entry, log_delivery
-from portal.drafting.text.inline import to_plain_text
+from portal.document.inline import to_plain_text
 from portal.identity.people.email_addresses import address_key
 from portal.letters import service as letters
 from portal.letters.dto import EditionView, IssueView

@@ -10,13 +10,13 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.core.errors import ValidationError
+from portal.document import plain_text
+from portal.document.alignment import preserve_block_ids
+from portal.document.document import Document
+from portal.document.validation import validate_document
 from portal.drafting import service, working_copy
 from portal.drafting.antitrust import holds
 from portal.drafting.models import Letter, RevisionKind, WorkingText
-from portal.drafting.text import plain_text
-from portal.drafting.text.alignment import preserve_block_ids
-from portal.drafting.text.document import Document
-from portal.drafting.text.validation import validate_document
 
 
 def screen_correction(session: Session, act: Actor, *, letter_id: str, document: Document) -> bool:

@@ -8,8 +8,8 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
+from portal.document.document import Document, document_from_json
 from portal.drafting.models import ExportedText, Revision
-from portal.drafting.text.document import Document, document_from_json
 from portal.drafting.working_copy import parse_working_copy
 
 

@@ -9,10 +9,10 @@ from typing import Any, Final
 
 from portal.core import normalization
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.document.inline import to_plain_text
 from portal.drafting.composition.brief import Tone
 from portal.drafting.composition.clauses import JURISDICTIONS, Clause, ClausePurpose, ClauseStatus
 from portal.drafting.composition.library import ClauseEntry
-from portal.drafting.text.inline import to_plain_text
 from portal.web.components.tables import (
     TableColumn,
     TableFilter,

@@ -17,9 +17,9 @@ from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
+from portal.document.document import Block, BlockKind, Document, FinishedPdf, Section
+from portal.document.inline import escape_inline
 from portal.drafting.models import Revision, UploadedPdf
-from portal.drafting.text.document import Block, BlockKind, Document, FinishedPdf, Section
-from portal.drafting.text.inline import escape_inline
 from portal.lib.pdf.uploads.service import CleanedPdf, list_text_notices
 from portal.lib.storage.store import FileStore
 from portal.notifications.content.composition import get_attachment_limit

@@ -12,11 +12,11 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.document.document import MAX_LINE, Document
 from portal.drafting import service
 from portal.drafting.composition import brief as briefs
 from portal.drafting.models import Letter, Revision, RevisionKind
 from portal.drafting.service import LetterView, SupplementedLetter
-from portal.drafting.text.document import MAX_LINE, Document
 
 
 def create_supplement_letter(

@@ -18,8 +18,8 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.document.document import BodyImage, Section, list_body_images
 from portal.drafting.models import Letter, Revision, UploadedImage
-from portal.drafting.text.document import BodyImage, Section, list_body_images
 from portal.lib.pdf.image_resize import resize_to_jpeg, resize_to_png
 from portal.lib.pdf.images import UnusableImageError, describe_image
 from portal.lib.storage.store import FileStore

@@ -310,7 +310,7 @@ class Proposal(_ContributionMixin, Base):
 
     __tablename__ = "letter_proposal"
 
-    change: Mapped[Any] = mapped_column(Json, comment="portal.drafting.text.edits.TextChange")
+    change: Mapped[Any] = mapped_column(Json, comment="portal.document.edits.TextChange")
     reason: Mapped[str] = mapped_column(sa.Text, comment="the proposer's reason")
     source: Mapped[str] = mapped_column(
         sa.Text, comment="the file it was imported from; empty: entered in the portal"

@@ -11,9 +11,9 @@ from typing import Any, Final
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
-from portal.drafting.text import blocks as structure
-from portal.drafting.text import lists
-from portal.drafting.text.blocks import (
+from portal.document import blocks as structure
+from portal.document import lists
+from portal.document.blocks import (
     DEMAND_STYLE,
     HEAD_KINDS,
     Entry,
@@ -22,9 +22,9 @@ from portal.drafting.text.blocks import (
     QuoteNode,
     TableNode,
 )
-from portal.drafting.text.document import Block, BlockKind, BodyImage, Section, SubjectStyle
-from portal.drafting.text.inline import Run, join_text, parse_inline, write_inline, write_paragraphs
-from portal.drafting.text.plain_text import ParsedText, parse_source, remove_ids, text_to_source
+from portal.document.document import Block, BlockKind, BodyImage, Section, SubjectStyle
+from portal.document.inline import Run, join_text, parse_inline, write_inline, write_paragraphs
+from portal.document.plain_text import ParsedText, parse_source, remove_ids, text_to_source
 
 Json = dict[str, Any]
 _FIXED_KINDS: Final = (BlockKind.salutation, BlockKind.closing)

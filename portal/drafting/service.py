@@ -20,13 +20,13 @@ from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
+from portal.document import plain_text, redline
+from portal.document.document import Document, document_from_json
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.composer import Composition, compose_draft
 from portal.drafting.composition.library import load_current_clauses
 from portal.drafting.finished_pdf import require_stored_pdf, require_typed_text
 from portal.drafting.models import Letter, Revision, RevisionKind, WorkingText
-from portal.drafting.text import plain_text, redline
-from portal.drafting.text.document import Document, document_from_json
 from portal.evidence import service as evidence
 from portal.members import service as members
 from portal.members.registry.paper import get_paper

@@ -15,13 +15,13 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.document.blocks import split_at_signature
+from portal.document.document import MAX_DEMANDS, Block, BlockKind, Document, Section, document_from_json
+from portal.document.inline import to_plain_text
+from portal.document.lists import format_label
+from portal.document.numbering import JAPANESE_FORMULAS
+from portal.document.quantities import extract_quantities
 from portal.drafting.models import Letter
-from portal.drafting.text.blocks import split_at_signature
-from portal.drafting.text.document import MAX_DEMANDS, Block, BlockKind, Document, Section, document_from_json
-from portal.drafting.text.inline import to_plain_text
-from portal.drafting.text.lists import format_label
-from portal.drafting.text.numbering import JAPANESE_FORMULAS
-from portal.drafting.text.quantities import extract_quantities
 
 _ASKING: Final = re.compile(
     r"(?i)\b(?:ask|request|demand|urge|require)s?\b|\bcalls? (?:up)?on\b|要望|要請|要求|求め|申し?入れ"

@@ -19,6 +19,10 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.document import plain_text
+from portal.document.alignment import PassageLocation, preserve_block_ids, restore_section_ids
+from portal.document.document import LANGUAGE, Document
+from portal.document.validation import validate_document
 from portal.drafting import emails
 from portal.drafting.antitrust import holds
 from portal.drafting.discussion.discarded import reopen_discarded
@@ -37,10 +41,6 @@ from portal.drafting.service import (
     require_editable_text,
     require_not_abandoned,
 )
-from portal.drafting.text import plain_text
-from portal.drafting.text.alignment import PassageLocation, preserve_block_ids, restore_section_ids
-from portal.drafting.text.document import LANGUAGE, Document
-from portal.drafting.text.validation import validate_document
 
 MAX_NOTE: Final = 2_000
 """Maximum length of a revision's note, in characters."""

@@ -9,7 +9,7 @@ from typing import Any
 
 from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.statements import is_statement
+from portal.core.letter.statements import is_statement
 from portal.letters.models import IN_FORCE_STATES
 from portal.letters.register.addenda import LetterAddenda
 from portal.letters.register.withdrawals import WithdrawalSummary

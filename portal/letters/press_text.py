@@ -16,7 +16,7 @@ from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.drafting.text.document import MAX_TOTAL
+from portal.document.document import MAX_TOTAL
 from portal.letters import service
 from portal.letters.dto import IssueView
 from portal.letters.models import Issue, PressStatement

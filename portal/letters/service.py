@@ -19,9 +19,9 @@ from portal.campaigns import sharing
 from portal.core.actor import Actor, require_permission, require_private_access, step_up_binding
 from portal.core.errors import Conflict, NotFound, ValidationError
 from portal.core.i18n.messages import msg
+from portal.core.letter.statements import is_statement
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
-from portal.core.statements import is_statement
 from portal.drafting import follow_ups
 from portal.letters.dto import (
     CopyView,

@@ -23,10 +23,10 @@ from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.document import document
 from portal.drafting import follow_ups
 from portal.drafting import service as drafting
 from portal.drafting.service import SupplementedLetter, load_revision
-from portal.drafting.text import document
 from portal.letters import embargo, service
 from portal.letters.dto import IssueView
 from portal.letters.models import IN_FORCE_STATES, Issue, IssueState, Notice, NoticeKind

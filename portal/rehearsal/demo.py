@@ -22,10 +22,10 @@ from portal.core.errors import PortalError
 from portal.core.i18n.messages import SOURCE_LANGUAGE, LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Role
+from portal.document import edits
 from portal.drafting import service as drafting
 from portal.drafting.composition import brief as briefs
 from portal.drafting.discussion import comments, passages, proposals
-from portal.drafting.text import edits
 from portal.drafting.visibility import Audience
 from portal.drafting.wizard import examples
 from portal.identity import service as identity

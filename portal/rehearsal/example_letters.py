@@ -16,11 +16,11 @@ from typing import Final
 from portal.campaigns.service import LetterOptions, SignatoryStyle
 from portal.config import ROOT
 from portal.core.errors import ValidationError
+from portal.document.document import Document
+from portal.document.plain_text import parse_source
 from portal.drafting.composition.brief import Addressee, Brief, Coalition, Flagship, Tone, brief_from_toml
 from portal.drafting.composition.composer import compose_draft, format_address_with_agent
 from portal.drafting.imports.reader import import_text
-from portal.drafting.text.document import Document
-from portal.drafting.text.plain_text import parse_source
 from portal.drafting.wizard.steps import EXAMPLE_BRIEFS
 from portal.help.guide_builder import write_pdf_if_changed
 from portal.letters.pdf.letter import render_letter_pdf

@@ -14,9 +14,9 @@ from portal.core.digest import digest_bytes, digest_of
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.dates import get_babel_locale
 from portal.core.i18n.messages import msg
-from portal.core.statements import is_statement
+from portal.core.letter.statements import is_statement
+from portal.document.document import Document
 from portal.drafting.composition.brief import Brief
-from portal.drafting.text.document import Document
 from portal.letters.letterhead import SIZES
 from portal.letters.record import editions
 from portal.letters.record import schema as records

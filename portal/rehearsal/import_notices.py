@@ -10,8 +10,8 @@ from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_
 from portal.drafting.finished_pdf import list_pdf_notices
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.service import describe_default_subject
-from portal.lib.tables.choices import Question
-from portal.lib.tables.report import ImportReport
+from portal.table_imports.tables.choices import Question
+from portal.table_imports.tables.report import ImportReport
 
 if TYPE_CHECKING:
     from portal.drafting.imports.reader import ImportedLetter

@@ -18,20 +18,20 @@ from unicodedata import normalize
 from portal.campaigns import service as campaigns
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.document.document import MAX_SUBJECT, BlockKind
+from portal.document.validation import validate_document
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.brief_parser import parse_toml
 from portal.drafting.composition.composer import compose_draft
 from portal.drafting.imports.addressees import detect_addressee
 from portal.drafting.imports.service import set_subject
-from portal.drafting.text.document import MAX_SUBJECT, BlockKind
-from portal.drafting.text.validation import validate_document
 from portal.drafting.wizard import examples
 from portal.lib.pdf.text.font_fallback import are_chars_printable, require_renderable
-from portal.lib.tables.report import ImportReport
 from portal.members import service as members
 from portal.rehearsal.import_notices import describe_import, describe_letter, prefix_with_path
 from portal.sending.drafts import build_default_title
 from portal.signoffs.quorum import evaluation
+from portal.table_imports.tables.report import ImportReport
 from portal.works.fields.columns import TITLE_FIELDS, WorkField
 from portal.works.formats import spreadsheet
 from portal.works.published_lists.reading import MAX_LIST_BYTES

@@ -13,8 +13,8 @@ from portal.campaigns import service as campaigns
 from portal.campaigns.declines import list_declined_members
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import LANGUAGES, get_localized_text, msg
+from portal.core.letter.statements import is_statement
 from portal.core.permissions import Permission
-from portal.core.statements import is_statement
 from portal.drafting import service as drafting
 from portal.drafting.follow_ups import list_supplement_ids
 from portal.drafting.imports import service as imports

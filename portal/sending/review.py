@@ -16,10 +16,10 @@ from portal.core.errors import ValidationError
 from portal.core.i18n.dates import get_babel_locale
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg, msg_plural, multilingual_message
 from portal.core.permissions import Permission
+from portal.document.document import Document
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.readiness.service import check_letter_readiness
-from portal.drafting.text.document import Document
 from portal.letters.installation import Installation
 from portal.letters.issuance.snapshot import build_expected_issuers, build_unsent_record
 from portal.letters.pdf.letter import render_letter_pdf

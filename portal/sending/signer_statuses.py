@@ -7,14 +7,14 @@ from dataclasses import replace
 
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import msg
-from portal.lib.contacts.columns import ContactMatcher
-from portal.lib.contacts.reader import ContactTable
-from portal.lib.contacts.rows import ContactRow
-from portal.lib.spreadsheets.notices import Notice
-from portal.lib.tables.choices import Question
-from portal.lib.tables.headings import HeadingMatch
-from portal.lib.tables.report import SkippedRow
 from portal.members.registry.marks import looks_current, match_statuses
+from portal.table_imports.contacts.columns import ContactMatcher
+from portal.table_imports.contacts.reader import ContactTable
+from portal.table_imports.contacts.rows import ContactRow
+from portal.table_imports.spreadsheets.notices import Notice
+from portal.table_imports.tables.choices import Question
+from portal.table_imports.tables.headings import HeadingMatch
+from portal.table_imports.tables.report import SkippedRow
 
 
 class SignersMatcher(ContactMatcher):

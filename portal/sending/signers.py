@@ -10,7 +10,10 @@ from typing import Any, Final
 
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.contacts.fields import (
+from portal.members.registry.columns import READING_HEADINGS, STATUS_FIELD
+from portal.sending.signer_statuses import SignersMatcher, report_mixed_statuses, skip_lapsed_rows
+from portal.signoffs.requests.signer_fields import SIGNER_DETAILS
+from portal.table_imports.contacts.fields import (
     COMPANY_HEADINGS,
     EMAIL_FIELD,
     LANGUAGE_FIELD,
@@ -20,17 +23,14 @@ from portal.lib.contacts.fields import (
     find_language,
     is_honorific,
 )
-from portal.lib.contacts.reader import ContactTable, count_failures, read_contacts
-from portal.lib.contacts.repair import has_legal_form
-from portal.lib.contacts.rows import ContactRow, choose_address
-from portal.lib.spreadsheets.notices import Notice
-from portal.lib.spreadsheets.table import ReadError, TooManyRowsError
-from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.report import ImportReport
-from portal.lib.tables.schema import TableField, TableSchema
-from portal.members.registry.columns import READING_HEADINGS, STATUS_FIELD
-from portal.sending.signer_statuses import SignersMatcher, report_mixed_statuses, skip_lapsed_rows
-from portal.signoffs.requests.signer_fields import SIGNER_DETAILS
+from portal.table_imports.contacts.reader import ContactTable, count_failures, read_contacts
+from portal.table_imports.contacts.repair import has_legal_form
+from portal.table_imports.contacts.rows import ContactRow, choose_address
+from portal.table_imports.spreadsheets.notices import Notice
+from portal.table_imports.spreadsheets.table import ReadError, TooManyRowsError
+from portal.table_imports.tables.choices import ImportChoices
+from portal.table_imports.tables.report import ImportReport
+from portal.table_imports.tables.schema import TableField, TableSchema
 
 MAX_SIGNERS: Final = 2_000
 TOO_MANY_SIGNERS: Final = msg("A letter can have up to %(most)s signers.", most=MAX_SIGNERS)

@@ -17,7 +17,7 @@ from typing import Any, Final
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.statements import is_statement
+from portal.core.letter.statements import is_statement
 
 
 class Naming(StrEnum):

@@ -11,7 +11,7 @@ from typing import Any, Final
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage
-from portal.drafting.text.document import Document
+from portal.document.document import Document
 from portal.signoffs.consents import Consents, Naming, covers_recipient
 from portal.signoffs.corrections.amendment_rules import AmendmentView
 from portal.signoffs.models import (

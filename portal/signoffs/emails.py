@@ -8,8 +8,8 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
+from portal.core.letter.recipient_lines import list_recipient_names
 from portal.core.permissions import Role
-from portal.core.recipient_lines import list_recipient_names
 from portal.identity.people.email_addresses import address_key
 from portal.identity.people.service import get_people_by_email
 from portal.members import service as members

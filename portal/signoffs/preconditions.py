@@ -14,9 +14,9 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.document.document import check_text
 from portal.drafting import service as drafting
 from portal.drafting.finished_pdf import is_pdf_revision
-from portal.drafting.text.document import check_text
 from portal.signoffs.consents import Consents, Naming, fit_consents, parse_consents
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import Decision, RollEntry, Round, RoundState

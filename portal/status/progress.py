@@ -13,7 +13,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
-from portal.core.layouts import prints_lists_as_signed
+from portal.core.letter.layouts import prints_lists_as_signed
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.wizard.service import has_saved_answers

@@ -1,6 +1,6 @@
 """The import preview that all table types share: what its macros show, and how its forms are parsed.
 
-The macros are in ``templates/imports/_preview.html``. Each of their forms has a hidden field that holds the
+The macros are in ``templates/table_imports/preview.html``. Each of their forms has a hidden field that holds the
 choices made so far and how the table was read, so the server needs no state between requests.
 """
 
@@ -14,14 +14,14 @@ from typing import Final
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.spreadsheets.encodings import ENCODING_LABELS
-from portal.lib.spreadsheets.table import ReadOptions
-from portal.lib.spreadsheets.workbook_reader import SHEET_SEPARATOR
-from portal.lib.tables.choices import ImportChoices, Question
-from portal.lib.tables.column_question import MISSING_COLUMN, pop_answered_columns
-from portal.lib.tables.report import ImportReport, SkippedRow
-from portal.lib.tables.schema import TableSchema
-from portal.lib.tables.serialization import choices_from_json, choices_to_json
+from portal.table_imports.spreadsheets.encodings import ENCODING_LABELS
+from portal.table_imports.spreadsheets.table import ReadOptions
+from portal.table_imports.spreadsheets.workbook_reader import SHEET_SEPARATOR
+from portal.table_imports.tables.choices import ImportChoices, Question
+from portal.table_imports.tables.column_question import MISSING_COLUMN, pop_answered_columns
+from portal.table_imports.tables.report import ImportReport, SkippedRow
+from portal.table_imports.tables.schema import TableSchema
+from portal.table_imports.tables.serialization import choices_from_json, choices_to_json
 
 STATE_FIELD: Final = "import-state"
 UPDATE_FIELD: Final = "update-preview"

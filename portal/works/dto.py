@@ -8,8 +8,8 @@ from datetime import datetime
 
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage
-from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.report import ImportReport
+from portal.table_imports.tables.choices import ImportChoices
+from portal.table_imports.tables.report import ImportReport
 from portal.works.claim_rules import ClaimAnswer, ClaimResolution, ClaimRuling, MemberClaimStatus
 from portal.works.fields.columns import ColumnMapping, WorkField
 from portal.works.fields.work import WorkListing, WorkRow

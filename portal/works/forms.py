@@ -23,7 +23,7 @@ from wtforms.validators import DataRequired, InputRequired, Length, Optional, Va
 from wtforms.widgets import CheckboxInput, HiddenInput, ListWidget
 
 from portal.lib import readings
-from portal.lib.spreadsheets.formulas import escape_formula
+from portal.table_imports.spreadsheets.formulas import escape_formula
 from portal.web.context import current_language
 from portal.web.forms import Form, validate_year
 from portal.web.imports import TABLE_FILE_TYPES

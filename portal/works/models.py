@@ -189,7 +189,9 @@ class MemberColumn(Base):
 
     member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), primary_key=True)
     name: Mapped[str] = mapped_column(
-        sa.String(200), primary_key=True, comment="normalized by portal.lib.tables.headings.normalize_header"
+        sa.String(200),
+        primary_key=True,
+        comment="normalized by portal.table_imports.tables.headings.normalize_header",
     )
     holds: Mapped[str | None] = mapped_column(
         sa.String(32), comment="the mapped field; null: the column is ignored"

@@ -27,8 +27,8 @@ from portal import db
 from portal.config import ROOT
 from portal.core.i18n import dates, messages
 from portal.db import Base
+from portal.document.inline import to_plain_text
 from portal.drafting.composition.clauses import load_builtin_clauses
-from portal.drafting.text.inline import to_plain_text
 from portal.signoffs.rounds import coalition
 from portal.web.layout import LANGUAGE_NAMES
 

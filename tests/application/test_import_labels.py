@@ -3,9 +3,9 @@
 import pytest
 
 from portal.core.i18n.messages import LANGUAGES
-from portal.lib.tables.headings import Exactness, HeadingMatcher
 from portal.members.registry.columns import MEMBERS_SCHEMA
 from portal.sending.signers import SIGNERS_SCHEMA
+from portal.table_imports.tables.headings import Exactness, HeadingMatcher
 from portal.works.fields import cell_parsers, multi_value_cells, work
 from portal.works.fields.columns import COLUMN_HEADERS
 from portal.works.fields.schema import WORKS_SCHEMA

@@ -2,8 +2,8 @@
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.document.document import Block, BlockKind, Document, Section
 from portal.drafting import service as drafting
-from portal.drafting.text.document import Block, BlockKind, Document, Section
 
 ADDRESSEE = {
     "names": {"ja": "経済産業省"},

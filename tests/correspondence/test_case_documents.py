@@ -25,10 +25,10 @@ from portal.correspondence.escalation.complaint import quote_complaint
 from portal.correspondence.escalation.follow_up import build_follow_up_letter
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
 from portal.correspondence.letter_email import LetterEmail, send_letter
+from portal.document.blocks import build_sections
+from portal.document.document import Block, BlockKind, Document
 from portal.drafting.docx.writer import DocxMetadata, write_docx
 from portal.drafting.follow_ups import create_follow_up_letter
-from portal.drafting.text.blocks import build_sections
-from portal.drafting.text.document import Block, BlockKind, Document
 from portal.evidence import service as evidence
 from portal.letters import service as letters
 from portal.letters import supplements

@@ -382,7 +382,7 @@ def test_issued_page_does_not_invite_a_company_without_works_to_sign(issued):
 @pytest.mark.integration
 @pytest.mark.parametrize("layout", [8, 9])
 def test_only_an_earlier_layout_warns_that_joint_works_are_not_added(issued, monkeypatch, layout):
-    monkeypatch.setattr("portal.core.layouts.CURRENT", layout)
+    monkeypatch.setattr("portal.core.letter.layouts.CURRENT", layout)
     for page in (add_signers(issued), issued.open_link(issued.silent_token)):
         assert ("A joint work is not added" in page) is (layout == 8)
 

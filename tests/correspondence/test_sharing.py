@@ -23,11 +23,11 @@ from portal.core.errors import NotFound, ValidationError
 from portal.correspondence import service, text_review
 from portal.correspondence.service import Assessment, Attachment, MemberAccess
 from portal.correspondence.visibility import get_member_access
+from portal.document.edits import ChangeKind, TextChange
 from portal.drafting.discussion import policy, proposals
 from portal.drafting.discussion.comments import add_comment
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.service import load_revision
-from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.visibility import Audience, SharingMode
 from portal.evidence import service as evidence
 from portal.jobs.models import Job

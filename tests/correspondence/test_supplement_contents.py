@@ -4,7 +4,7 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core import layouts
+from portal.core.letter import layouts
 from portal.letters.verification import service as verification
 from portal.works import service as works
 from tests.correspondence.issued_letter import IssuedLetterFixture

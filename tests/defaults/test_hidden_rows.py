@@ -8,12 +8,12 @@ from hypothesis import strategies as st
 
 from portal import db
 from portal.core.errors import ValidationError
-from portal.lib.tables.choices import ImportChoices
 from portal.members import service as members
 from portal.members.people.colleagues import list_colleagues
 from portal.members.people.signers import appoint_signer, get_company_signers
 from portal.members.registry.applying import store_review
 from portal.members.registry.review import Decisions, review_import
+from portal.table_imports.tables.choices import ImportChoices
 from portal.works import service as works
 from portal.works.formats.spreadsheet import WorksImportOptions
 from portal.works.lists.uploads import compare_upload

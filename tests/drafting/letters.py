@@ -3,9 +3,9 @@
 from dataclasses import replace
 from datetime import UTC, datetime
 
+from portal.document.plain_text import remove_ids, text_to_source
 from portal.drafting.docx.writer import DocxMetadata, write_docx
 from portal.drafting.imports.reader import import_text
-from portal.drafting.text.plain_text import remove_ids, text_to_source
 
 ENGLISH = """\
 **Re: Harbour fees for 2027**

@@ -5,11 +5,11 @@ from datetime import date
 
 from hypothesis import strategies as st
 
-from portal.drafting.text import lists
-from portal.drafting.text.blocks import Heading, build_sections, list_entries, number_demands
-from portal.drafting.text.document import Block, BlockKind, BodyImage
-from portal.drafting.text.inline import Run, write_inline
-from portal.drafting.text.plain_text import ParsedText
+from portal.document import lists
+from portal.document.blocks import Heading, build_sections, list_entries, number_demands
+from portal.document.document import Block, BlockKind, BodyImage
+from portal.document.inline import Run, write_inline
+from portal.document.plain_text import ParsedText
 
 # Each of these has a special meaning in one of the import or export formats.
 WORDS = st.lists(

@@ -17,9 +17,9 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.ids import new_id
 from portal.core.permissions import Role
+from portal.document.edits import ChangeKind, TextChange
 from portal.drafting import visibility
 from portal.drafting.discussion import comments, decisions, policy, proposals
-from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.visibility import Audience, SharingMode
 from tests.application.rows import insert
 from tests.application.small_app import client_of, client_with_new_seat, small_app

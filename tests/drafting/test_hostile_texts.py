@@ -18,12 +18,12 @@ from lxml import etree
 
 from portal import db
 from portal.core.errors import ValidationError
+from portal.document.document import Block, BlockKind, Document, Section
+from portal.document.markup import SpanKind, parse_spans
+from portal.document.plain_text import document_to_source
+from portal.document.validation import find_document_errors
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
-from portal.drafting.text.document import Block, BlockKind, Document, Section
-from portal.drafting.text.markup import SpanKind, parse_spans
-from portal.drafting.text.plain_text import document_to_source
-from portal.drafting.text.validation import find_document_errors
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.notifications import delivery
 from tests.application.html_checks import page, text_of

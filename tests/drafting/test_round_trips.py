@@ -6,14 +6,14 @@ from datetime import UTC, datetime
 import pytest
 from hypothesis import given
 
+from portal.document.document import document_from_json
+from portal.document.inline import normalize_runs, parse_inline, write_inline
+from portal.document.plain_text import parse_source, remove_ids, text_to_source
 from portal.drafting.docx.package import open_docx
 from portal.drafting.docx.reader import read_docx_edits
 from portal.drafting.docx.writer import DocxMetadata, write_docx
 from portal.drafting.imports.reader import ImportedLetter, import_file
 from portal.drafting.prosemirror import EditorMode, json_to_source, source_to_json
-from portal.drafting.text.document import document_from_json
-from portal.drafting.text.inline import normalize_runs, parse_inline, write_inline
-from portal.drafting.text.plain_text import parse_source, remove_ids, text_to_source
 from tests.drafting.strategies import RUNS, full_letter_texts, letter_texts, without_ids
 
 pytestmark = pytest.mark.variation

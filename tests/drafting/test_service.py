@@ -7,10 +7,10 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.permissions import Role
+from portal.document.redline import DiffKind, compare_documents
 from portal.drafting import read_confirmations, working_copy
 from portal.drafting import service as drafting
 from portal.drafting.models import RevisionKind
-from portal.drafting.text.redline import DiffKind, compare_documents
 from portal.drafting.working_copy import StaleTextError
 from portal.members import service as members
 from portal.notifications import delivery, mailer

@@ -9,10 +9,10 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core import layouts
 from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
+from portal.core.letter import layouts
 from portal.core.permissions import Role
 from portal.drafting.composition.brief import Publication
 from portal.evidence import offers, service

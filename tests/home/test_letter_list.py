@@ -13,8 +13,8 @@ from portal.core.digest import digest_of
 from portal.core.ids import new_id
 from portal.correspondence import service as correspondence
 from portal.correspondence.models import DeliveryChannel
+from portal.document.document import Document
 from portal.drafting.follow_ups import create_follow_up_letter
-from portal.drafting.text.document import Document
 from portal.home import letter_list
 from portal.home.views import index as home
 from portal.signoffs import service as signoffs

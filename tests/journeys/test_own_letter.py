@@ -11,12 +11,12 @@ from playwright.sync_api import expect
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.document.plain_text import parse_source, text_to_source
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
 from portal.drafting.prosemirror import EditorMode, json_to_source, source_to_json
-from portal.drafting.text.plain_text import parse_source, text_to_source
 from portal.members import service as members
 from portal.rehearsal import scenario
 from tests.drafting.imports.test_text import WORD_HTML

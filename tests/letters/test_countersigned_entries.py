@@ -7,9 +7,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core import layouts
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, StaleDataError
+from portal.core.letter import layouts
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.issuance import service as issuance

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from portal.drafting.text.plain_text import parse_source
+from portal.document.plain_text import parse_source
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.seal.long_term import collect_letter_statuses, create_archival_pdf
 from portal.letters.seal.signer import load_sealer, seal_pdf

@@ -2,9 +2,9 @@
 
 import pytest
 
+from portal.document.validation import find_document_errors
 from portal.drafting.composition.clauses import check_clause_usable, load_builtin_clauses
 from portal.drafting.composition.composer import compose_draft
-from portal.drafting.text.validation import find_document_errors
 from portal.drafting.wizard.steps import EXAMPLE_BRIEFS
 from portal.help.guide_builder import read_pdf_identifier
 from portal.letters.pdf.labels import REHEARSAL_STAMP

@@ -6,10 +6,10 @@ import pytest
 
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import msg
-from portal.lib.tables.choices import Question
-from portal.lib.tables.report import CellIssue, ImportReport
 from portal.rehearsal.import_notices import MAX_LISTED_ROWS, describe_import
 from portal.rehearsal.inputs import read_rehearsal_input
+from portal.table_imports.tables.choices import Question
+from portal.table_imports.tables.report import CellIssue, ImportReport
 from tests.rehearsal.files import MEMBERS, rehearse, write_inputs
 
 

@@ -8,7 +8,7 @@ from click.testing import CliRunner
 from portal.cli.rehearsal import rehearse
 from portal.core.errors import ValidationError
 from portal.core.i18n.categories import is_industry_category
-from portal.drafting.text.inline import join_text, parse_inline
+from portal.document.inline import join_text, parse_inline
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.members import names
 from portal.members import service as members

@@ -10,6 +10,8 @@ from flask import get_template_attribute
 
 from portal import db
 from portal.core.errors import Conflict, NotFound, ValidationError
+from portal.document.edits import make_rewording
+from portal.document.redline import compare_documents
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.discussion import comments, proposals
@@ -19,8 +21,6 @@ from portal.drafting.imports import reader
 from portal.drafting.models import RevisionKind
 from portal.drafting.readiness.service import check_working_copy
 from portal.drafting.readiness.signatory_checks import check_typed_signatories
-from portal.drafting.text.edits import make_rewording
-from portal.drafting.text.redline import compare_documents
 from portal.drafting.visibility import Audience
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.ops.backup.file_refs import list_required_digests

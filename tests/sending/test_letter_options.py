@@ -9,8 +9,8 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.privacy import erase_reply_contacts, list_reply_contacts
-from portal.core import layouts
 from portal.core.errors import Forbidden, ValidationError
+from portal.core.letter import layouts
 from portal.core.permissions import Role
 from portal.letters.record.presentation import describe_presentation
 from portal.rehearsal.inputs import _read_options

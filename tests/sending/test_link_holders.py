@@ -9,6 +9,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.document.edits import make_rewording
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.discussion import comments, decisions, proposals
@@ -17,7 +18,6 @@ from portal.drafting.docx.reader import read_docx_edits
 from portal.drafting.docx.writer import DocxMetadata, write_docx
 from portal.drafting.imports.reader import import_text
 from portal.drafting.service import load_revision
-from portal.drafting.text.edits import make_rewording
 from portal.drafting.visibility import Audience
 from portal.notifications import delivery, mailer
 from portal.notifications.models import Message

@@ -8,15 +8,15 @@ import pytest
 from PIL import Image
 
 from portal import db
+from portal.document.blocks import build_sections
+from portal.document.document import Block, BlockKind
+from portal.document.plain_text import ParsedText
 from portal.drafting import working_copy
 from portal.drafting.images import prepare_image
 from portal.drafting.imports.addressees import detect_addressee
 from portal.drafting.imports.reader import ImportedLetter, import_text
 from portal.drafting.imports.service import set_subject
 from portal.drafting.prosemirror import EditorMode, source_to_json
-from portal.drafting.text.blocks import build_sections
-from portal.drafting.text.document import Block, BlockKind
-from portal.drafting.text.plain_text import ParsedText
 from portal.members import service as members
 from portal.sending import service as sending
 from tests.drafting.letters import FINISHED

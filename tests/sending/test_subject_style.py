@@ -6,13 +6,13 @@ import json
 import pytest
 
 from portal import db
+from portal.document.document import document_from_json
+from portal.document.edits import apply_changes
+from portal.document.plain_text import parse_document, parse_source
 from portal.drafting import service as drafting
 from portal.drafting.imports.addressees import build_addressee, suggest_addressee
 from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.prosemirror import EditorMode, json_to_source, source_to_json
-from portal.drafting.text.document import document_from_json
-from portal.drafting.text.edits import apply_changes
-from portal.drafting.text.plain_text import parse_document, parse_source
 from portal.letters.issuance.snapshot import build_reviewed_record
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.signoffs.corrections.classifier import find_flagged_changes

@@ -22,14 +22,14 @@ from portal.core.errors import (
 )
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
+from portal.document.edits import make_rewording
+from portal.document.plain_text import parse_document
 from portal.drafting import service as drafting
 from portal.drafting.antitrust import holds
 from portal.drafting.corrections import publish_editorial_revision
 from portal.drafting.discussion import decisions, proposals
 from portal.drafting.discussion.comments import moderate_comment
 from portal.drafting.docx.importer import import_word_edits
-from portal.drafting.text.edits import make_rewording
-from portal.drafting.text.plain_text import parse_document
 from portal.drafting.visibility import Audience, SharingMode
 from portal.members import service as members
 from portal.members.models import Member

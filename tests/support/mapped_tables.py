@@ -1,6 +1,6 @@
 """Open and map a table in one call."""
 
-from portal.lib.tables.reader import map_table, open_source
+from portal.table_imports.tables.reader import map_table, open_source
 
 
 def read_table(source, schema, choices=None):

@@ -19,7 +19,7 @@ _TIMEOUTS = (
     "portal.identity.sso.discovery.REQUEST_TIMEOUT",
     "portal.letters.seal.chain.FETCH_TIMEOUT_SECONDS",
     "portal.lib.pdf.uploads.service._TIMEOUT",
-    "portal.lib.spreadsheets.workbook_reader.SANDBOX_TIMEOUT",
+    "portal.table_imports.spreadsheets.workbook_reader.SANDBOX_TIMEOUT",
     "portal.ops.monitoring.health.READINESS_TIMEOUT",
 )
 _run_sandbox = verifier._run_sandbox

@@ -8,12 +8,12 @@ from flask import render_template_string
 
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import msg, msg_plural
-from portal.lib.spreadsheets.notices import Notice
-from portal.lib.spreadsheets.table import ReadOptions
-from portal.lib.tables.choices import ImportChoices, Question
-from portal.lib.tables.report import CellIssue, ImportReport, SkippedRow
-from portal.lib.tables.schema import TableField, TableSchema
-from portal.lib.tables.serialization import (
+from portal.table_imports.spreadsheets.notices import Notice
+from portal.table_imports.spreadsheets.table import ReadOptions
+from portal.table_imports.tables.choices import ImportChoices, Question
+from portal.table_imports.tables.report import CellIssue, ImportReport, SkippedRow
+from portal.table_imports.tables.schema import TableField, TableSchema
+from portal.table_imports.tables.serialization import (
     choices_from_json,
     choices_to_json,
     report_from_json,
@@ -132,7 +132,7 @@ def test_preview_macros_put_notices_first_and_escape_file_content(app):
     with app.test_request_context():
         app.preprocess_request()
         html = render_template_string(
-            '{% import "imports/_preview.html" as imports with context %}'
+            '{% import "table_imports/preview.html" as imports with context %}'
             '{{ imports.summary(p, "/x") }}{{ imports.details(p) }}{{ imports.options(p, "/x") }}',
             p=ImportPreview(REPORT, SCHEMA),
         )

@@ -9,7 +9,7 @@ from typing import Any, Final, get_args
 from portal.api.rest.schemas import ResponseModel
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import LANGUAGES, msg
-from portal.lib.spreadsheets.writer import write_workbook
+from portal.table_imports.spreadsheets.writer import write_workbook
 from portal.works.formats.spreadsheet_export import write_safe_csv
 
 EXPORT_MEDIA_TYPES: Final = {

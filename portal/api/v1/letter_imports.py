@@ -14,6 +14,7 @@ from portal.api.rest.schemas import (
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import get_localized_text
 from portal.core.permissions import Permission
+from portal.document.document import LANGUAGE, MAX_SUBJECT
 from portal.drafting import service as drafting
 from portal.drafting.finished_pdf import list_pdf_notices
 from portal.drafting.imports import reader
@@ -25,7 +26,6 @@ from portal.drafting.imports.service import (
     require_parts,
     set_subject,
 )
-from portal.drafting.text.document import LANGUAGE, MAX_SUBJECT
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.notifications.mailer import refresh_mailer
 

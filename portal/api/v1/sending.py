@@ -24,8 +24,8 @@ from portal.api.v1.rounds import Opening, Round, list_text_notices
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, StepUpRequiredError, ValidationError
 from portal.core.i18n.messages import msg
+from portal.core.letter.statements import is_statement
 from portal.core.permissions import Permission
-from portal.core.statements import is_statement
 from portal.drafting import service as drafting
 from portal.drafting.imports.addressees import detect_addressee
 from portal.drafting.imports.reader import ImportedLetter

@@ -7,10 +7,10 @@ from pydantic import Field
 from portal.api.rest.schemas import ACCEPT_WHOLE_FLOAT, RequestModel, ResponseModel, ShortText
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
-from portal.lib.spreadsheets.table import ReadOptions
-from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.report import ImportReport
-from portal.lib.tables.schema import TableSchema
+from portal.table_imports.spreadsheets.table import ReadOptions
+from portal.table_imports.tables.choices import ImportChoices
+from portal.table_imports.tables.report import ImportReport
+from portal.table_imports.tables.schema import TableSchema
 
 
 class TableOptions(RequestModel):

@@ -8,10 +8,10 @@ from typing import Any, Final
 
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.patterns import compile_lazily
-from portal.drafting.text.blocks import split_at_signature
-from portal.drafting.text.document import BlockKind, Section, document_from_json
-from portal.drafting.text.inline import to_plain_text
-from portal.drafting.text.numbering import JAPANESE_FORMULAS
+from portal.document.blocks import split_at_signature
+from portal.document.document import BlockKind, Section, document_from_json
+from portal.document.inline import to_plain_text
+from portal.document.numbering import JAPANESE_FORMULAS
 
 _OPENING_PARAGRAPHS: Final = 3
 _SHORT_EXTRACT: Final = {"facts": None, "finding": 1, "law": 2, "frame": 2}

@@ -14,7 +14,7 @@ from typing import Any, Final
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_plural, multilingual_message
 from portal.core.i18n.salutations import strip_honorific
 from portal.core.i18n.stamps import localize_stamp
-from portal.core.statements import is_statement
+from portal.core.letter.statements import is_statement
 from portal.correspondence.chronology import Chronology
 from portal.correspondence.demand_status import DemandStatus
 from portal.correspondence.escalation.complaint import quote_complaint
@@ -23,10 +23,10 @@ from portal.correspondence.escalation.narrative import (
     iter_demand_history,
     iter_history,
 )
+from portal.document.blocks import Heading, build_sections
+from portal.document.document import Block, BlockKind, Document, Section
+from portal.document.inline import escape_inline, to_plain_text
 from portal.drafting.composition.brief import Brief
-from portal.drafting.text.blocks import Heading, build_sections
-from portal.drafting.text.document import Block, BlockKind, Document, Section
-from portal.drafting.text.inline import escape_inline, to_plain_text
 from portal.letters.record.supporters import count_supporters
 from portal.letters.register.addenda import LetterAddenda, SignatoryStatus
 

@@ -18,8 +18,8 @@ from portal.core.i18n.stamps import localize_stamp
 from portal.correspondence import demand_status
 from portal.correspondence.escalation import documents, narrative
 from portal.correspondence.escalation.complaint import has_template_facts, quote_complaint
-from portal.drafting.text.document import Block, BlockKind, Document, Section, SubjectStyle
-from portal.drafting.text.inline import escape_inline
+from portal.document.document import Block, BlockKind, Document, Section, SubjectStyle
+from portal.document.inline import escape_inline
 from portal.drafting.tracked_requests import mark_demands
 from portal.letters import service as letters
 from portal.letters.bundles import archive

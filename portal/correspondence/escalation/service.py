@@ -23,11 +23,11 @@ from portal.correspondence.dto import CorrespondenceView, IssueCorrespondence
 from portal.correspondence.escalation import documents, mandates
 from portal.correspondence.escalation.follow_up import build_follow_up_letter
 from portal.correspondence.escalation.suggestions import EscalationStep
+from portal.document.document import Block, Document
 from portal.drafting import follow_ups
 from portal.drafting.composition.brief import brief_from_json
 from portal.drafting.readdressing import restore_recipient
 from portal.drafting.service import LetterView, load_letter
-from portal.drafting.text.document import Block, Document
 from portal.evidence.service import load_exhibits
 from portal.letters import service as letters
 from portal.letters.dto import IssueView

@@ -11,8 +11,8 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
+from portal.core.letter.recipient_lines import join_address_blocks, list_recipient_blocks
 from portal.core.permissions import Permission
-from portal.core.recipient_lines import join_address_blocks, list_recipient_blocks
 from portal.correspondence import forms, labels, letter_email, service
 from portal.correspondence.edition_files import EditionFile, list_edition_files
 from portal.correspondence.models import DeliveryChannel, DeliveryState

@@ -17,7 +17,7 @@ from portal.correspondence.escalation import press
 from portal.correspondence.public_schedule import PublicSchedule, load_public_schedule
 from portal.correspondence.views.base import bp, form_time_to_utc
 from portal.correspondence.views.deliveries import get_letter_deliveries
-from portal.drafting.text.document import Document, document_from_json
+from portal.document.document import Document, document_from_json
 from portal.drafting.views.letters import send_image
 from portal.letters import current_copy, embargo, press_text
 from portal.letters import service as letters

@@ -18,6 +18,7 @@ from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, Valida
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
+from portal.document.document import Document
 from portal.drafting.antitrust.screening import (
     AntitrustConcern,
     ScreeningFinding,
@@ -25,7 +26,6 @@ from portal.drafting.antitrust.screening import (
     screen_text,
 )
 from portal.drafting.models import Comment, Proposal, ProposalState, WordingDecision, WordingHold
-from portal.drafting.text.document import Document
 from portal.members import service as members
 
 LETTER_KIND: Final = "letter"

@@ -15,8 +15,8 @@ from typing import Any, Final, TypeVar
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
+from portal.document.document import LANGUAGE
 from portal.drafting.composition.brief_parser import BriefFieldReader, Text, locate_toml_field, parse_toml
-from portal.drafting.text.document import LANGUAGE
 
 FORMAT: Final = "rensho/brief/1"
 MAX_BYTES: Final = 200_000

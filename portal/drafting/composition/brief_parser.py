@@ -11,7 +11,7 @@ from typing import Any
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.parsing import parse_instant
-from portal.drafting.text.document import check_text
+from portal.document.document import check_text
 
 Text = Mapping[str, str]
 """A text in each language of the letter."""

@@ -12,9 +12,13 @@ from dataclasses import dataclass, field, replace
 from datetime import date
 from typing import Any, Final
 
-from portal.core.annexes import AnnexLetters, assign_annex_letters
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.core.letter.annexes import AnnexLetters, assign_annex_letters
+from portal.document.blocks import OPENING_ID
+from portal.document.document import Block, BlockKind, Document, Section
+from portal.document.inline import escape_inline
+from portal.document.validation import validate_document
 from portal.drafting.composition.brief import Brief, Demand, Fact, FactBasis
 from portal.drafting.composition.clauses import (
     SLOT,
@@ -32,10 +36,6 @@ from portal.drafting.composition.formulas import (
     get_section_heading,
     summarize_demands,
 )
-from portal.drafting.text.blocks import OPENING_ID
-from portal.drafting.text.document import Block, BlockKind, Document, Section
-from portal.drafting.text.inline import escape_inline
-from portal.drafting.text.validation import validate_document
 
 MONTHS: Final = (
     "January",

@@ -9,10 +9,10 @@ from typing import Any, Final
 
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import msg
+from portal.document.document import check_text
+from portal.document.markup import check_marks
 from portal.drafting.composition.brief import Tone
 from portal.drafting.composition.clauses import JURISDICTIONS, SLOT, Clause, ClausePurpose, find_unknown_slots
-from portal.drafting.text.document import check_text
-from portal.drafting.text.markup import check_marks
 
 ID: Final = re.compile(r"[a-z][a-z0-9]*(-[a-z0-9]+)+")
 """An id needs a hyphen, so that it cannot collide with a URL segment such as ``new``."""

@@ -8,8 +8,8 @@ from typing import Final
 
 from portal.core.i18n.messages import get_localized_text
 from portal.core.i18n.salutations import detect_name_language
+from portal.document.inline import escape_inline
 from portal.drafting.composition.brief import Brief, Tone
-from portal.drafting.text.inline import escape_inline
 
 MAX_SUMMARIZED_DEMANDS: Final = 2
 

@@ -19,6 +19,8 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
+from portal.document.alignment import PassageLocation
+from portal.document.inline import to_plain_text
 from portal.drafting import service
 from portal.drafting.discussion.digest import add_to_digest
 from portal.drafting.discussion.passages import PassageTracker, get_passage
@@ -41,8 +43,6 @@ from portal.drafting.discussion.policy import (
 )
 from portal.drafting.models import THREAD_TRANSITIONS, Comment, ThreadState
 from portal.drafting.shared_texts import find_only_reader
-from portal.drafting.text.alignment import PassageLocation
-from portal.drafting.text.inline import to_plain_text
 from portal.drafting.visibility import Audience, SharingState
 
 __all__ = [

@@ -17,6 +17,21 @@ from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
+from portal.document import plain_text
+from portal.document.alignment import PassageLocation
+from portal.document.diff import DiffKind, diff_text
+from portal.document.edits import (
+    ChangeKind,
+    EditConflict,
+    TextChange,
+    apply_changes,
+    get_list_sources,
+    get_passage_source,
+    make_insertion,
+    make_rewording,
+)
+from portal.document.inline import to_plain_text
+from portal.document.plain_text import ParsedText
 from portal.drafting import service, working_copy
 from portal.drafting.discussion.passages import get_language_text
 from portal.drafting.discussion.policy import (
@@ -49,21 +64,6 @@ from portal.drafting.finished_pdf import NOT_EDITABLE
 from portal.drafting.models import PROPOSAL_TRANSITIONS, Proposal, ProposalState
 from portal.drafting.service import LetterView
 from portal.drafting.shared_texts import find_only_reader
-from portal.drafting.text import plain_text
-from portal.drafting.text.alignment import PassageLocation
-from portal.drafting.text.diff import DiffKind, diff_text
-from portal.drafting.text.edits import (
-    ChangeKind,
-    EditConflict,
-    TextChange,
-    apply_changes,
-    get_list_sources,
-    get_passage_source,
-    make_insertion,
-    make_rewording,
-)
-from portal.drafting.text.inline import to_plain_text
-from portal.drafting.text.plain_text import ParsedText
 
 _DROPPED: Final = (ProposalState.declined, ProposalState.withdrawn)
 _INSEPARABLE: Final = msg(

@@ -13,15 +13,15 @@ from portal.audit import log
 from portal.core.actor import Actor
 from portal.core.i18n.messages import msg
 from portal.core.state_machine import transition
+from portal.document.alignment import MIN_SIMILARITY
+from portal.document.blocks import list_entries
+from portal.document.edits import ChangeKind, get_passage_source
+from portal.document.plain_text import ParsedText, SourceParser
+from portal.document.sentences import split_sentences
 from portal.drafting import service
 from portal.drafting.discussion.passages import get_language_text
 from portal.drafting.discussion.proposal_queries import change_from_json, get_source_after_change
 from portal.drafting.models import PROPOSAL_TRANSITIONS, Proposal, ProposalState, WorkingText
-from portal.drafting.text.alignment import MIN_SIMILARITY
-from portal.drafting.text.blocks import list_entries
-from portal.drafting.text.edits import ChangeKind, get_passage_source
-from portal.drafting.text.plain_text import ParsedText, SourceParser
-from portal.drafting.text.sentences import split_sentences
 
 
 def list_undone_wordings(session: Session, letter_id: str, sources: Mapping[str, str]) -> list[str]:

@@ -8,15 +8,15 @@ from typing import Final
 from sqlalchemy.orm import Session
 
 from portal.core.errors import NotFound
+from portal.document.alignment import PassageLocation, track_passage
+from portal.document.document import BodyImage, Document
+from portal.document.edits import get_block, get_passage_source
+from portal.document.inline import to_plain_text
+from portal.document.plain_text import ParsedText
+from portal.document.sentences import split_sentences
 from portal.drafting import service
 from portal.drafting.models import Comment, Proposal
 from portal.drafting.service import LetterView, RevisionView
-from portal.drafting.text.alignment import PassageLocation, track_passage
-from portal.drafting.text.document import BodyImage, Document
-from portal.drafting.text.edits import get_block, get_passage_source
-from portal.drafting.text.inline import to_plain_text
-from portal.drafting.text.plain_text import ParsedText
-from portal.drafting.text.sentences import split_sentences
 
 _OPENING_LENGTH: Final = 40
 

@@ -23,6 +23,8 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
+from portal.document.alignment import PassageLocation
+from portal.document.document import find_unprintable
 from portal.drafting import service
 from portal.drafting.antitrust import holds
 from portal.drafting.models import (
@@ -37,8 +39,6 @@ from portal.drafting.models import (
     WordingHold,
 )
 from portal.drafting.service import LetterView, RevisionView
-from portal.drafting.text.alignment import PassageLocation
-from portal.drafting.text.document import find_unprintable
 from portal.drafting.visibility import (
     SHARING_TRANSITIONS,
     Audience,

@@ -14,6 +14,11 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
+from portal.document import redline
+from portal.document.alignment import PassageLocation
+from portal.document.document import Block, block_from_json
+from portal.document.edits import ChangeKind, TextChange, diff_change, get_block, get_passage_source
+from portal.document.plain_text import ParsedText
 from portal.drafting import service
 from portal.drafting.discussion.comments import ThreadView, list_threads
 from portal.drafting.discussion.passages import PassageTracker
@@ -27,11 +32,6 @@ from portal.drafting.discussion.policy import (
 )
 from portal.drafting.models import Proposal, ProposalState
 from portal.drafting.service import LetterView, RevisionView
-from portal.drafting.text import redline
-from portal.drafting.text.alignment import PassageLocation
-from portal.drafting.text.document import Block, block_from_json
-from portal.drafting.text.edits import ChangeKind, TextChange, diff_change, get_block, get_passage_source
-from portal.drafting.text.plain_text import ParsedText
 from portal.drafting.visibility import Audience, SharingState
 
 

@@ -11,21 +11,13 @@ from sqlalchemy.orm import Session
 
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
-from portal.drafting import service
-from portal.drafting.discussion.passages import get_language_text
-from portal.drafting.discussion.policy import load_uncleared_holds
-from portal.drafting.discussion.proposal_queries import (
-    change_from_json,
-    get_source_after_change,
-)
-from portal.drafting.models import Proposal, ProposalState
-from portal.drafting.text.alignment import (
+from portal.document.alignment import (
     PassageLocation,
     guess_rewritten_block,
     restore_section_ids,
     track_passage,
 )
-from portal.drafting.text.edits import (
+from portal.document.edits import (
     ChangeKind,
     EditConflict,
     TextChange,
@@ -39,10 +31,18 @@ from portal.drafting.text.edits import (
     shares_list_sentence,
     skip_blocks,
 )
-from portal.drafting.text.follow import FollowedChange, follow_change, follow_move, locate_parts
-from portal.drafting.text.merge import merge_texts
-from portal.drafting.text.plain_text import ParsedText, remove_ids, text_to_source
-from portal.drafting.text.transfers import group_transfers
+from portal.document.follow import FollowedChange, follow_change, follow_move, locate_parts
+from portal.document.merge import merge_texts
+from portal.document.plain_text import ParsedText, remove_ids, text_to_source
+from portal.document.transfers import group_transfers
+from portal.drafting import service
+from portal.drafting.discussion.passages import get_language_text
+from portal.drafting.discussion.policy import load_uncleared_holds
+from portal.drafting.discussion.proposal_queries import (
+    change_from_json,
+    get_source_after_change,
+)
+from portal.drafting.models import Proposal, ProposalState
 
 
 class PassageChanged(Conflict):

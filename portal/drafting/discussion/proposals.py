@@ -14,6 +14,15 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
+from portal.document.edits import (
+    ChangeKind,
+    EditConflict,
+    TextChange,
+    apply_changes,
+    get_passage_source,
+)
+from portal.document.plain_text import ParsedText
+from portal.document.validation import check_block_text, check_heading_text
 from portal.drafting import service
 from portal.drafting.discussion.digest import add_to_digest
 from portal.drafting.discussion.passages import get_language_text
@@ -35,15 +44,6 @@ from portal.drafting.discussion.proposal_queries import (
 from portal.drafting.discussion.proposal_rebase import list_parts
 from portal.drafting.finished_pdf import require_typed_text
 from portal.drafting.models import PROPOSAL_TRANSITIONS, Proposal, ProposalState
-from portal.drafting.text.edits import (
-    ChangeKind,
-    EditConflict,
-    TextChange,
-    apply_changes,
-    get_passage_source,
-)
-from portal.drafting.text.plain_text import ParsedText
-from portal.drafting.text.validation import check_block_text, check_heading_text
 from portal.drafting.visibility import Audience
 
 __all__ = [

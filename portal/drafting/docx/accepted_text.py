@@ -14,6 +14,12 @@ from typing import Final
 
 from portal.core.digest import digest_bytes
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.document.alignment import match_blocks
+from portal.document.blocks import fill_rows
+from portal.document.document import MAX_TEXT, Block, BlockKind
+from portal.document.edits import ChangeKind, TextChange, make_insertion, make_rewording
+from portal.document.inline import escape_inline, normalize_inline, to_plain_text
+from portal.document.validation import check_block_text, check_heading_text
 from portal.drafting.docx.alignment import to_sections
 from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar, find_author
 from portal.drafting.docx.deadlines import UnreadableDeadline, split_deadline_edit, split_deadline_mark
@@ -29,12 +35,6 @@ from portal.drafting.docx.tracked_changes import (
     to_char_edit,
 )
 from portal.drafting.imports.conventions import is_closing, is_salutation
-from portal.drafting.text.alignment import match_blocks
-from portal.drafting.text.blocks import fill_rows
-from portal.drafting.text.document import MAX_TEXT, Block, BlockKind
-from portal.drafting.text.edits import ChangeKind, TextChange, make_insertion, make_rewording
-from portal.drafting.text.inline import escape_inline, normalize_inline, to_plain_text
-from portal.drafting.text.validation import check_block_text, check_heading_text
 
 _BEFORE_FIRST_SECTION_ERROR: Final = msg("Text above the subject line is not part of the letter.")
 _NEW_HEADING_ERROR: Final = msg("Only staff can add headings or sections.")

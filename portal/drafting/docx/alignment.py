@@ -1,7 +1,7 @@
 """Match a Word file's paragraphs to the letter's passages, and detect untracked changes.
 
 Paragraphs are matched by bookmark where that is reliable, and otherwise by text
-(`portal.drafting.text.alignment`). The file's text before its tracked changes is then compared with the
+(`portal.document.alignment`). The file's text before its tracked changes is then compared with the
 revision. Any difference was made with tracking off, and is added to the stream as if it had been tracked.
 """
 
@@ -13,11 +13,11 @@ from typing import Final
 
 from rapidfuzz.distance import Indel
 
+from portal.document.alignment import MIN_SIMILARITY, PassageLocation, find_unmoved, match_blocks
+from portal.document.document import Block, BlockKind, Section
+from portal.document.redline import split_tokens
 from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar
 from portal.drafting.docx.structure import DocxPassage, PassageKind
-from portal.drafting.text.alignment import MIN_SIMILARITY, PassageLocation, find_unmoved, match_blocks
-from portal.drafting.text.document import Block, BlockKind, Section
-from portal.drafting.text.redline import split_tokens
 
 _MAX_PAIRS: Final = 100_000
 """Maximum paragraph-passage pairs for fuzzy matching. More would be slow and imply a different text."""

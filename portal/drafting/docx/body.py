@@ -9,6 +9,19 @@ from typing import Any, Final
 
 from lxml.builder import ElementMaker
 
+from portal.document.alignment import PassageLocation
+from portal.document.blocks import (
+    DEMAND_STYLE,
+    ListNode,
+    QuoteNode,
+    TableNode,
+    nest_blocks,
+    split_at_signature,
+    split_head,
+)
+from portal.document.document import MAX_LIST_LEVEL, Document, Section
+from portal.document.lists import BULLET, DECIMAL
+from portal.document.numbering import JAPANESE_FORMULAS, Numbering, number_text
 from portal.drafting.docx.drawings import build_drawing
 from portal.drafting.docx.formatting import NUMBER_FORMATS
 from portal.drafting.docx.inside_address import ADDRESS_STYLE, get_address_bookmark
@@ -24,19 +37,6 @@ from portal.drafting.docx.structure import (
     W,
     assign_bookmark_names,
 )
-from portal.drafting.text.alignment import PassageLocation
-from portal.drafting.text.blocks import (
-    DEMAND_STYLE,
-    ListNode,
-    QuoteNode,
-    TableNode,
-    nest_blocks,
-    split_at_signature,
-    split_head,
-)
-from portal.drafting.text.document import MAX_LIST_LEVEL, Document, Section
-from portal.drafting.text.lists import BULLET, DECIMAL
-from portal.drafting.text.numbering import JAPANESE_FORMULAS, Numbering, number_text
 
 LOCALES: Final = {"en": "en-GB", "ja": "ja-JP"}
 """Word needs a language tag with a region for spell checking and line breaking."""

@@ -16,6 +16,9 @@ from itertools import dropwhile, groupby
 from typing import Any, Final
 
 from portal.core.parsing import parse_instant
+from portal.document.document import MAX_COLUMNS, Block, BlockKind, find_unprintable
+from portal.document.inline import MAX_URL, Run, clean_url
+from portal.document.lists import format_label
 from portal.drafting.docx.drawings import DocxImage, read_drawing
 from portal.drafting.docx.formatting import (
     REMOVING_STYLES,
@@ -31,9 +34,6 @@ from portal.drafting.docx.forms import bracket_placeholders, read_stored_text
 from portal.drafting.docx.structure import IMAGE_MARK, NOTE_MARK, URL_ATTRIBUTE, DocxPassage, SourceChar, W
 from portal.drafting.imports.losses import Loss, to_script_digits
 from portal.drafting.imports.symbols import decode_symbols
-from portal.drafting.text.document import MAX_COLUMNS, Block, BlockKind, find_unprintable
-from portal.drafting.text.inline import MAX_URL, Run, clean_url
-from portal.drafting.text.lists import format_label
 
 MAX_CHARACTERS: Final = 500_000
 """Maximum number of characters read from a file. A letter has at most 120,000 per language."""

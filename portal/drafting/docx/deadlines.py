@@ -9,12 +9,12 @@ from dataclasses import dataclass, replace
 from datetime import date
 from typing import Final
 
+from portal.document.document import DEADLINE_MARK
+from portal.document.edits import ChangeKind, TextChange
+from portal.document.quantities import extract_quantities
 from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState
 from portal.drafting.docx.structure import DocxPassage, PassageKind
 from portal.drafting.docx.tracked_changes import UNKNOWN_AUTHOR, CharEdit
-from portal.drafting.text.document import DEADLINE_MARK
-from portal.drafting.text.edits import ChangeKind, TextChange
-from portal.drafting.text.quantities import extract_quantities
 
 _BRACKETED: Final = re.compile(r"(?<!\s)\s*\[(?:by|期限)([^\[\]]*)\]\s*$")
 

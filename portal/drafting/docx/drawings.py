@@ -9,8 +9,8 @@ from typing import Any, Final
 
 from lxml.builder import ElementMaker
 
+from portal.document.document import BodyImage, find_unprintable
 from portal.drafting.docx.structure import R, W
-from portal.drafting.text.document import BodyImage, find_unprintable
 
 _wp, _a, _pic = (
     ElementMaker(namespace=url, nsmap={prefix: url})

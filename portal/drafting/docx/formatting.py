@@ -7,10 +7,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from portal.document import lists
+from portal.document.document import Block, BlockKind
 from portal.drafting.docx.structure import NUMBERED_STYLE_NAME, PARAGRAPH_LEVEL, W
 from portal.drafting.imports.symbols import decode_symbols
-from portal.drafting.text import lists
-from portal.drafting.text.document import Block, BlockKind
 
 NUMBER_FORMATS: Final = {
     "1": "decimal",

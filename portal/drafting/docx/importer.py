@@ -10,13 +10,13 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
+from portal.document.document import find_unprintable
 from portal.drafting import models
 from portal.drafting.discussion import comments as discussion_comments
 from portal.drafting.discussion import proposals
 from portal.drafting.docx.accepted_text import ImportedChange
 from portal.drafting.docx.reader import MAX_COMMENT, DocxImportResult, ImportedComment
 from portal.drafting.docx.tracked_changes import UNKNOWN_AUTHOR
-from portal.drafting.text.document import find_unprintable
 from portal.drafting.visibility import Audience
 
 

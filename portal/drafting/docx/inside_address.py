@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from portal.core.i18n.messages import get_localized_text
 from portal.core.i18n.salutations import build_addressee_block
-from portal.core.recipient_lines import join_address_blocks, list_recipient_blocks
+from portal.core.letter.recipient_lines import join_address_blocks, list_recipient_blocks
 from portal.drafting.docx.char_stream import ChangeState, FloatingContent, TrackedChar
 from portal.drafting.imports.losses import Loss
 

@@ -9,6 +9,10 @@ from typing import Any, Final
 
 from portal.core.gc_pause import pause_gc
 from portal.core.i18n.messages import msg
+from portal.document.alignment import PassageLocation
+from portal.document.blocks import LIST_KINDS
+from portal.document.document import Document
+from portal.document.edits import ChangeKind
 from portal.drafting.docx.accepted_text import AcceptedText, ImportedChange, UnplacedContent
 from portal.drafting.docx.alignment import align_char_stream
 from portal.drafting.docx.char_stream import (
@@ -33,10 +37,6 @@ from portal.drafting.docx.structure import (
     list_docx_passages,
 )
 from portal.drafting.imports.losses import LOSS_MESSAGES, Loss
-from portal.drafting.text.alignment import PassageLocation
-from portal.drafting.text.blocks import LIST_KINDS
-from portal.drafting.text.document import Document
-from portal.drafting.text.edits import ChangeKind
 
 MIN_RECOGNIZED_SHARE: Final = 0.25
 """A file with less than this share of a language's blocks is another text, not an edit of this one."""

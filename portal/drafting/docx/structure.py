@@ -9,11 +9,11 @@ from enum import StrEnum
 from typing import Final
 
 from portal.core.i18n.messages import msg
-from portal.drafting.text.alignment import PassageLocation
-from portal.drafting.text.blocks import HEAD_KINDS
-from portal.drafting.text.document import Block, Document
-from portal.drafting.text.inline import Run, scan_inline
-from portal.drafting.text.plain_text import format_deadline_mark
+from portal.document.alignment import PassageLocation
+from portal.document.blocks import HEAD_KINDS
+from portal.document.document import Block, Document
+from portal.document.inline import Run, scan_inline
+from portal.document.plain_text import format_deadline_mark
 
 W: Final = "http://schemas.openxmlformats.org/wordprocessingml/2006/main"
 R: Final = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"

@@ -2,8 +2,8 @@
 
 from typing import Final
 
+from portal.document.document import MAX_HEADING_LEVEL
 from portal.drafting.docx.structure import APPENDIX_STYLE, NUMBERED_STYLE, NUMBERED_STYLE_NAME
-from portal.drafting.text.document import MAX_HEADING_LEVEL
 
 _FONTS: Final = (
     'w:ascii="Times New Roman" w:hAnsi="Times New Roman" w:cs="Times New Roman" w:eastAsia="Yu Mincho"'

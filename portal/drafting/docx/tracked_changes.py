@@ -12,6 +12,17 @@ from enum import StrEnum
 from itertools import chain, groupby
 from typing import Final
 
+from portal.document.edits import ChangeKind, EditConflict, TextChange, apply_changes, make_rewording
+from portal.document.inline import (
+    SPECIAL_IN_BRACKETS,
+    Run,
+    escape_inline,
+    join_text,
+    normalize_runs,
+    parse_inline,
+    write_inline,
+)
+from portal.document.plain_text import ParsedText
 from portal.drafting.docx.alignment import diff_char_states
 from portal.drafting.docx.char_stream import (
     ChangeAuthor,
@@ -21,17 +32,6 @@ from portal.drafting.docx.char_stream import (
     to_accepted_runs,
 )
 from portal.drafting.docx.structure import NOTE_MARK, DocxPassage, PassageKind, SourceChar
-from portal.drafting.text.edits import ChangeKind, EditConflict, TextChange, apply_changes, make_rewording
-from portal.drafting.text.inline import (
-    SPECIAL_IN_BRACKETS,
-    Run,
-    escape_inline,
-    join_text,
-    normalize_runs,
-    parse_inline,
-    write_inline,
-)
-from portal.drafting.text.plain_text import ParsedText
 
 _SUBJECT: Final = ("", "")
 _MAX_CHECKED_EDITS: Final = 100

@@ -17,6 +17,7 @@ from lxml import etree
 from lxml.builder import ElementMaker
 
 from portal.core.i18n.messages import get_localized_text, msg
+from portal.document.document import Document
 from portal.drafting.docx.body import LOCALES, DocxBody, build_text_run, build_val_element, set_attributes, w
 from portal.drafting.docx.inside_address import format_inside_address
 from portal.drafting.docx.structure import (
@@ -31,7 +32,6 @@ from portal.drafting.docx.structure import (
     list_docx_passages,
 )
 from portal.drafting.docx.styles import STYLES
-from portal.drafting.text.document import Document
 
 MIMETYPE: Final = "application/vnd.openxmlformats-officedocument.wordprocessingml.document"
 _OFFICE: Final = "application/vnd.openxmlformats-officedocument"

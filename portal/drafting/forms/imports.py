@@ -18,6 +18,8 @@ from wtforms import HiddenField
 from portal import db
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
+from portal.document.document import SubjectStyle
+from portal.document.validation import list_exceeded_limits
 from portal.drafting.docx.package import MAX_BYTES, make_file_error
 from portal.drafting.forms import parts_page
 from portal.drafting.imports.block_edits import BlockEdit, EditedParts, make_mismatch_error
@@ -25,8 +27,6 @@ from portal.drafting.imports.letterhead import Letterhead
 from portal.drafting.imports.parts import PART_LABELS, REPLACED_PARTS, Assignment, Part
 from portal.drafting.imports.reader import ImportedLetter, import_file
 from portal.drafting.imports.service import drop_removal_notice, load_letterhead, require_parts
-from portal.drafting.text.document import SubjectStyle
-from portal.drafting.text.validation import list_exceeded_limits
 from portal.lib.pdf.uploads.service import MAX_PDF_BYTES
 from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.lib.storage.store import FileStore

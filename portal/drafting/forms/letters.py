@@ -19,6 +19,10 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.dates import format_day, to_local_time
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.document.blocks import list_entries
+from portal.document.document import MAX_SUBJECT, Document, SubjectStyle
+from portal.document.inline import to_plain_text
+from portal.document.plain_text import MAX_SOURCE, parse_source
 from portal.drafting import search
 from portal.drafting.finished_pdf import list_pdf_notices
 from portal.drafting.forms.imports import ImportForm, get_upload_store, read_upload
@@ -41,10 +45,6 @@ from portal.drafting.imports.service import drop_removal_notice, list_losses, se
 from portal.drafting.imports.staged_pdf import discard_staged_pdf, find_cleaned_pdf, stage_cleaned_pdf
 from portal.drafting.imports.translations import add_translation
 from portal.drafting.prosemirror import EditorMode
-from portal.drafting.text.blocks import list_entries
-from portal.drafting.text.document import MAX_SUBJECT, Document, SubjectStyle
-from portal.drafting.text.inline import to_plain_text
-from portal.drafting.text.plain_text import MAX_SOURCE, parse_source
 from portal.web.context import current_language
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_date_style, get_localized_language_name

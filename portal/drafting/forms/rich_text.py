@@ -12,9 +12,9 @@ from wtforms import TextAreaField
 from wtforms.utils import unset_value
 
 from portal.core.errors import ValidationError
+from portal.document.document import MAX_TEXT
+from portal.document.inline import parse_inline, write_paragraphs
 from portal.drafting.prosemirror import EditorMode, json_to_paragraphs, json_to_source, source_to_json
-from portal.drafting.text.document import MAX_TEXT
-from portal.drafting.text.inline import parse_inline, write_paragraphs
 from portal.web.context import current_language
 
 

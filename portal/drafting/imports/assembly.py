@@ -8,6 +8,9 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Final
 
+from portal.document.blocks import Entry, Heading
+from portal.document.document import MAX_LINE, MAX_SUBJECT, Block, BlockKind, SubjectStyle
+from portal.document.inline import normalize_inline
 from portal.drafting.imports import conventions
 from portal.drafting.imports.block_edits import (
     EditedParts,
@@ -34,9 +37,6 @@ from portal.drafting.imports.parts import (
 from portal.drafting.imports.passages import Passage, split_passages
 from portal.drafting.imports.removal_doubts import keep_ending_text
 from portal.drafting.imports.titles import find_doubtful_title, list_joined_lines
-from portal.drafting.text.blocks import Entry, Heading
-from portal.drafting.text.document import MAX_LINE, MAX_SUBJECT, Block, BlockKind, SubjectStyle
-from portal.drafting.text.inline import normalize_inline
 
 _MAX_SIGNATURE_NAMES: Final = 5
 _REMOVED_PARTS: Final = REPLACED_PARTS | {Part.recipient, Part.copy}

@@ -9,11 +9,11 @@ from typing import Final
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
+from portal.document.blocks import Entry
+from portal.document.document import Block, BlockKind
+from portal.document.inline import Run, parse_inline, write_inline
 from portal.drafting.imports.parts import AFTER_SIGNATURE, Part
 from portal.drafting.imports.passages import Passage, split_passages
-from portal.drafting.text.blocks import Entry
-from portal.drafting.text.document import Block, BlockKind
-from portal.drafting.text.inline import Run, parse_inline, write_inline
 
 _FIXED_KINDS: Final = frozenset({None, BlockKind.cell, BlockKind.image})
 _SENTENCE_BREAK: Final = re.compile(r"(?:\n|[.!?:;][\"”’)]?\s|[。！？]」?+)\s*(?=\S)")

@@ -14,12 +14,12 @@ from functools import lru_cache
 from itertools import groupby, pairwise
 from typing import Final
 
+from portal.document.blocks import Entry, Heading
+from portal.document.inline import join_text, parse_inline
+from portal.document.lists import DECIMAL, can_number, format_label
 from portal.drafting.imports.conventions import SUBJECT_LABEL
 from portal.drafting.imports.losses import Body, Loss, SourceText
 from portal.drafting.imports.symbols import decode_symbols
-from portal.drafting.text.blocks import Entry, Heading
-from portal.drafting.text.inline import join_text, parse_inline
-from portal.drafting.text.lists import DECIMAL, can_number, format_label
 
 _TOKEN: Final = re.compile(r"[^\W_\u2e80-\U0003ffff]+|\S")
 """A word, a symbol or a CJK character."""

@@ -17,6 +17,16 @@ from PIL import Image
 from portal.core.errors import ValidationError
 from portal.core.gc_pause import pause_gc
 from portal.core.i18n.messages import msg
+from portal.document.blocks import HEAD_KINDS, Heading
+from portal.document.document import LANGUAGE, MAX_IMAGES, MAX_LINE, Block, BlockKind, BodyImage
+from portal.document.inline import (
+    Run,
+    escape_inline,
+    join_text,
+    normalize_inline,
+    normalize_runs,
+    write_inline,
+)
 from portal.drafting.docx.body import STYLE_IDS
 from portal.drafting.docx.char_stream import (
     ChangeState,
@@ -36,16 +46,6 @@ from portal.drafting.imports.languages import detect_language
 from portal.drafting.imports.losses import Body, Loss
 from portal.drafting.imports.tab_columns import separate_columns
 from portal.drafting.imports.typed_lists import read_typed_lists
-from portal.drafting.text.blocks import HEAD_KINDS, Heading
-from portal.drafting.text.document import LANGUAGE, MAX_IMAGES, MAX_LINE, Block, BlockKind, BodyImage
-from portal.drafting.text.inline import (
-    Run,
-    escape_inline,
-    join_text,
-    normalize_inline,
-    normalize_runs,
-    write_inline,
-)
 from portal.lib.pdf.image_resize import shrink_image
 from portal.lib.pdf.images import describe_image
 

@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from itertools import dropwhile, pairwise, takewhile
 from typing import Final
 
+from portal.document.document import BlockKind
 from portal.drafting.imports import conventions
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.passages import Passage
 from portal.drafting.imports.removal_doubts import find_removal_doubts
-from portal.drafting.text.document import BlockKind
 
 _MAX_SHORT_LINE: Final = 80
 _SENTENCE_END: Final = re.compile(r"(?:[.!?…。؟।։።]|こと|ます)\W{0,3}$")

@@ -7,12 +7,12 @@ from collections.abc import Sequence
 from itertools import groupby, takewhile
 from typing import Final
 
+from portal.document.blocks import LIST_KINDS, list_entries
+from portal.document.document import Block, BlockKind, Section
 from portal.drafting.imports import conventions
 from portal.drafting.imports.languages import detect_language
 from portal.drafting.imports.parts import AFTER_SIGNATURE, Part, match_part
 from portal.drafting.imports.passages import Passage, split_passages
-from portal.drafting.text.blocks import LIST_KINDS, list_entries
-from portal.drafting.text.document import Block, BlockKind, Section
 
 _MAX_CONTACT_LINES: Final = 6
 _ENDING_PATTERNS: Final = (

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from portal.document.document import Block, BlockKind
+from portal.document.inline import Run, write_inline
 from portal.drafting.imports.languages import detect_language
 from portal.drafting.imports.parts import MAX_HEAD, Part
 from portal.drafting.imports.passages import Passage
-from portal.drafting.text.document import Block, BlockKind
-from portal.drafting.text.inline import Run, write_inline
 
 _TEXT_PARTS: Final = frozenset({Part.salutation, Part.body})
 

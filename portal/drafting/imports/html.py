@@ -11,14 +11,14 @@ from lxml import etree, html
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
+from portal.document import lists
+from portal.document.blocks import Entry
+from portal.document.document import MAX_COLUMNS, Block, BlockKind
+from portal.document.inline import Run, clean_url, write_inline
 from portal.drafting.imports.html_removals import parse_css, remove_private_text
 from portal.drafting.imports.losses import Body, Loss, to_script_digits
 from portal.drafting.imports.source_text import scan_html
 from portal.drafting.imports.spacing import split_columns
-from portal.drafting.text import lists
-from portal.drafting.text.blocks import Entry
-from portal.drafting.text.document import MAX_COLUMNS, Block, BlockKind
-from portal.drafting.text.inline import Run, clean_url, write_inline
 
 _IGNORED: Final = frozenset({"head", "template", "title", "xml", "rp"})
 _LOST: Final = {

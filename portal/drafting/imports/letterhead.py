@@ -9,12 +9,12 @@ from itertools import groupby, pairwise, takewhile
 from typing import Final
 
 from portal.core.patterns import compile_lazily
+from portal.document.document import BlockKind
 from portal.drafting.imports import conventions
 from portal.drafting.imports.parts import REPLACED_PARTS, Part, match_head_line
 from portal.drafting.imports.passages import Passage
 from portal.drafting.imports.spacing import fold_line
 from portal.drafting.imports.titles import list_joined_lines
-from portal.drafting.text.document import BlockKind
 
 _NAME_AFFIX: Final = compile_lazily(
     r"(?i)^(?:from ?: ?)?(?:the |\S{2,8}法人)?|\(.{1,12}\)|\b(?:inc|incorporated|ltd|limited|e\.v)\W*$"

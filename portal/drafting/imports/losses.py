@@ -9,10 +9,10 @@ from enum import StrEnum, auto
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.document.blocks import Entry, Heading
+from portal.document.document import find_unprintable
+from portal.document.inline import Run, iter_links, to_plain_text, write_inline
 from portal.drafting.imports.symbols import decode_symbols
-from portal.drafting.text.blocks import Entry, Heading
-from portal.drafting.text.document import find_unprintable
-from portal.drafting.text.inline import Run, iter_links, to_plain_text, write_inline
 
 MAX_EXAMPLES: Final = 20
 """Maximum number of affected texts that a notice quotes."""

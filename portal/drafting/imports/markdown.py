@@ -18,15 +18,15 @@ from markdown_it.helpers import parseLinkLabel
 from markdown_it.rules_inline import StateInline
 from markdown_it.token import Token
 
+from portal.document.blocks import Entry, Heading
+from portal.document.document import Block, BlockKind
+from portal.document.inline import Run, clean_url, write_inline
+from portal.document.lists import normalize_marker, parse_marker
+from portal.document.plain_text import SourceParser
 from portal.drafting.imports.conventions import count_lowercase_words, is_salutation, is_sentence
 from portal.drafting.imports.losses import Body, Loss
 from portal.drafting.imports.reflow import MIN_WRAPPED_LINE, find_broken_lines, reflow
 from portal.drafting.imports.spacing import split_columns
-from portal.drafting.text.blocks import Entry, Heading
-from portal.drafting.text.document import Block, BlockKind
-from portal.drafting.text.inline import Run, clean_url, write_inline
-from portal.drafting.text.lists import normalize_marker, parse_marker
-from portal.drafting.text.plain_text import SourceParser
 
 _NOTE_DEFINITION: Final = re.compile(r"^\[\^([^\]\s]{1,40})\]:[ \t]*(.*(?:\n+(?: {2,}|\t).*)*)", re.MULTILINE)
 _NOTE_REFERENCE: Final = re.compile(r"\[\^([^\]\s]{1,40})\]")

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from portal.document.blocks import Entry
+from portal.document.document import Block
+from portal.document.inline import join_text, parse_inline
 from portal.drafting.imports.losses import Body, Loss
-from portal.drafting.text.blocks import Entry
-from portal.drafting.text.document import Block
-from portal.drafting.text.inline import join_text, parse_inline
 
 
 def report_changed_notes(body: Body, entries: Iterable[Entry]) -> None:

@@ -16,11 +16,11 @@ from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.patterns import compile_lazily
+from portal.document.blocks import Heading
+from portal.document.document import BlockKind
 from portal.drafting.imports import conventions
 from portal.drafting.imports.languages import detect_language
 from portal.drafting.imports.passages import Passage
-from portal.drafting.text.blocks import Heading
-from portal.drafting.text.document import BlockKind
 
 
 class Part(StrEnum):

@@ -9,11 +9,11 @@ from functools import cached_property
 from itertools import groupby
 from typing import Final
 
+from portal.document.blocks import LIST_KINDS, Entry, Heading, group_rows
+from portal.document.document import MAX_LINE, Block, BlockKind
+from portal.document.inline import Run, escape_inline, parse_inline, to_plain_text, write_inline
+from portal.document.lists import can_number, format_label
 from portal.drafting.imports import conventions
-from portal.drafting.text.blocks import LIST_KINDS, Entry, Heading, group_rows
-from portal.drafting.text.document import MAX_LINE, Block, BlockKind
-from portal.drafting.text.inline import Run, escape_inline, parse_inline, to_plain_text, write_inline
-from portal.drafting.text.lists import can_number, format_label
 
 _STRUCTURED_KINDS: Final = LIST_KINDS | {BlockKind.cell, BlockKind.quote, BlockKind.image}
 

@@ -8,9 +8,9 @@ from itertools import takewhile
 from typing import Final
 
 from portal.core.patterns import compile_lazily
+from portal.document.document import Section
+from portal.document.inline import to_plain_text
 from portal.drafting.imports import conventions
-from portal.drafting.text.document import Section
-from portal.drafting.text.inline import to_plain_text
 from portal.lib.pdf.uploads.service import UNPRINTED_MARK
 
 _ORGANIZATION_NAME: Final = compile_lazily(

@@ -6,8 +6,8 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from portal.document.validation import check_heading_text
 from portal.drafting.imports import conventions
-from portal.drafting.text.validation import check_heading_text
 from portal.lib.pdf.uploads.service import CleanedPdf
 
 _UNFINISHED_LINE: Final = re.compile(r"(?i)(?:[,:：、–—-]|\b(?:the|of|and|for|on|in|to|by|with))$")

@@ -11,6 +11,28 @@ from typing import Final
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
+from portal.document.blocks import (
+    Entry,
+    Heading,
+    build_sections,
+    fill_rows,
+    group_rows,
+    list_entries,
+    number_demands,
+)
+from portal.document.document import (
+    MAX_COLUMNS,
+    MAX_LINE,
+    MAX_TOTAL,
+    Block,
+    BlockKind,
+    Document,
+    SubjectStyle,
+    list_body_images,
+)
+from portal.document.inline import Run, to_plain_text, write_inline
+from portal.document.lists import DECIMAL
+from portal.document.plain_text import MAX_SOURCE, ParsedText, text_to_source
 from portal.drafting.docx.deadlines import split_deadline_mark
 from portal.drafting.docx.package import MAX_BYTES, make_file_error, open_docx
 from portal.drafting.docx.structure import DIGEST_NAME, SUBJECT_STYLE_NAME
@@ -27,28 +49,6 @@ from portal.drafting.imports.parts import Assignment, Part
 from portal.drafting.imports.replaced_losses import drop_replaced_losses, list_stationery
 from portal.drafting.imports.source_text import scan_docx, scan_text
 from portal.drafting.imports.spacing import join_recipient_lines
-from portal.drafting.text.blocks import (
-    Entry,
-    Heading,
-    build_sections,
-    fill_rows,
-    group_rows,
-    list_entries,
-    number_demands,
-)
-from portal.drafting.text.document import (
-    MAX_COLUMNS,
-    MAX_LINE,
-    MAX_TOTAL,
-    Block,
-    BlockKind,
-    Document,
-    SubjectStyle,
-    list_body_images,
-)
-from portal.drafting.text.inline import Run, to_plain_text, write_inline
-from portal.drafting.text.lists import DECIMAL
-from portal.drafting.text.plain_text import MAX_SOURCE, ParsedText, text_to_source
 from portal.lib.pdf.uploads.service import CleanedPdf, UnusablePdfError, clean_pdf
 
 FILE_SUFFIXES: Final = (".docx", ".md", ".markdown", ".txt", ".pdf")

@@ -12,9 +12,9 @@ from statistics import median_high
 from typing import Final
 
 from portal.core.patterns import compile_lazily
+from portal.document.lists import normalize_marker, parse_marker
 from portal.drafting.imports import conventions
 from portal.drafting.imports.losses import Body, Loss
-from portal.drafting.text.lists import normalize_marker, parse_marker
 
 MIN_WRAPPED_LINE: Final = 38
 _MAX_MARGIN: Final = 150

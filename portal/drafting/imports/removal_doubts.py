@@ -7,12 +7,12 @@ from collections.abc import Iterator, Sequence
 from itertools import accumulate, groupby, pairwise
 from typing import Final
 
+from portal.document.document import BlockKind
 from portal.drafting.imports import conventions
 from portal.drafting.imports.ending import find_names_below_copies
 from portal.drafting.imports.letterhead import Letterhead, names_association
 from portal.drafting.imports.parts import AFTER_SIGNATURE, JAPANESE_PERSON, REPLACED_PARTS, Part
 from portal.drafting.imports.passages import Passage
-from portal.drafting.text.document import BlockKind
 
 _NAME_FILLER: Final = re.compile(
     r"(?i:(?:for and )?on behalf of:?|/s/|(?<!\S)(?:from|by|per|its|(?:print(?:ed)? )?name|title|position"

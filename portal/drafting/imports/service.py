@@ -12,8 +12,21 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.core.letter.recipient_lines import list_recipient_blocks
 from portal.core.permissions import Permission
-from portal.core.recipient_lines import list_recipient_blocks
+from portal.document.blocks import list_entries
+from portal.document.document import (
+    LANGUAGE,
+    MAX_SUBJECT,
+    Block,
+    BlockKind,
+    Document,
+    Section,
+    SubjectStyle,
+)
+from portal.document.inline import to_plain_text
+from portal.document.plain_text import SourceParser, parse_document
+from portal.document.validation import validate_document
 from portal.drafting import service, working_copy
 from portal.drafting.finished_pdf import attach_pdf, store_pdf
 from portal.drafting.images import store_images
@@ -24,19 +37,6 @@ from portal.drafting.imports.parts import PART_LABELS, REPLACED_PARTS, Assignmen
 from portal.drafting.imports.passages import split_passages
 from portal.drafting.models import Letter
 from portal.drafting.service import LetterView
-from portal.drafting.text.blocks import list_entries
-from portal.drafting.text.document import (
-    LANGUAGE,
-    MAX_SUBJECT,
-    Block,
-    BlockKind,
-    Document,
-    Section,
-    SubjectStyle,
-)
-from portal.drafting.text.inline import to_plain_text
-from portal.drafting.text.plain_text import SourceParser, parse_document
-from portal.drafting.text.validation import validate_document
 from portal.lib.storage.store import FileStore
 from portal.members.service import find_association
 

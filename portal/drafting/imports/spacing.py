@@ -8,13 +8,13 @@ from dataclasses import replace
 from itertools import accumulate, groupby, pairwise, takewhile
 from typing import Final
 
+from portal.document.blocks import Entry
+from portal.document.document import BlockKind
+from portal.document.inline import to_plain_text
 from portal.drafting.imports import conventions
 from portal.drafting.imports.losses import Body, Loss
 from portal.drafting.imports.parts import MAX_HEAD, Part, guess_head
 from portal.drafting.imports.passages import split_passages
-from portal.drafting.text.blocks import Entry
-from portal.drafting.text.document import BlockKind
-from portal.drafting.text.inline import to_plain_text
 
 _MAX_LABEL: Final = len("Your reference")
 """In UTF-8 bytes. An outer column that is no wider holds labels or numbers, unless all start with a name."""

@@ -13,11 +13,11 @@ from typing import Any, Final
 from portal.campaigns.recipients import list_address_lines
 from portal.core.i18n.messages import get_localized_text
 from portal.core.i18n.salutations import strip_honorific
+from portal.document.document import SubjectStyle
 from portal.drafting.imports.addressees import is_japanese
 from portal.drafting.imports.conventions import PUBLIC_BODY
 from portal.drafting.imports.losses import ImportNotice, Loss, summarize_losses
 from portal.drafting.imports.reader import ImportedLetter
-from portal.drafting.text.document import SubjectStyle
 
 _NAME_KEYS: Final = ("names", "office", "person")
 _LOCALIZED_KEYS: Final = (*_NAME_KEYS, "address")

@@ -6,12 +6,12 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from itertools import groupby, pairwise
 
+from portal.document.blocks import Entry
+from portal.document.document import Block, BlockKind
+from portal.document.inline import Run, join_text, write_inline
+from portal.document.lists import ListMarker, normalize_marker, parse_marker
 from portal.drafting.imports.conventions import is_sentence
 from portal.drafting.imports.passages import split_lines
-from portal.drafting.text.blocks import Entry
-from portal.drafting.text.document import Block, BlockKind
-from portal.drafting.text.inline import Run, join_text, write_inline
-from portal.drafting.text.lists import ListMarker, normalize_marker, parse_marker
 
 
 def read_typed_lists(entries: Sequence[Entry], indented: Collection[int] = ()) -> list[Entry]:

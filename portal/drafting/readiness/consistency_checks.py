@@ -14,9 +14,11 @@ from typing import Any, Final
 import holidays
 from holidays.registry import COUNTRIES
 
-from portal.core.annexes import ANNEX_NAMES, AnnexKind
 from portal.core.i18n.dates import get_babel_locale, lazy_date
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.letter.annexes import ANNEX_NAMES, AnnexKind
+from portal.document.document import BlockKind
+from portal.document.inline import to_plain_text
 from portal.drafting.antitrust.screening import CONCERN_LABELS, screen_text
 from portal.drafting.composition.clauses import check_clause_usable
 from portal.drafting.readiness.context import (
@@ -31,8 +33,6 @@ from portal.drafting.readiness.context import (
     matches_pattern,
     normalize_for_matching,
 )
-from portal.drafting.text.document import BlockKind
-from portal.drafting.text.inline import to_plain_text
 
 _MAX_NAME_LENGTH: Final = 12
 """A passage this short may be a name or a formula, which is the same in every language."""

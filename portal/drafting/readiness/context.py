@@ -15,15 +15,15 @@ from typing import Any, Final
 
 from rapidfuzz import fuzz
 
-from portal.core.annexes import AnnexLetters, assign_annex_letters
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.letter.annexes import AnnexLetters, assign_annex_letters
+from portal.document.alignment import PassageLocation
+from portal.document.blocks import HEAD_KINDS
+from portal.document.document import Block, BlockKind, Document, Section
+from portal.document.inline import to_plain_text
+from portal.document.quantities import Quantity, extract_quantities
 from portal.drafting.composition.brief import Brief
 from portal.drafting.composition.clauses import SLOT, Clause, ClausePurpose
-from portal.drafting.text.alignment import PassageLocation
-from portal.drafting.text.blocks import HEAD_KINDS
-from portal.drafting.text.document import Block, BlockKind, Document, Section
-from portal.drafting.text.inline import to_plain_text
-from portal.drafting.text.quantities import Quantity, extract_quantities
 
 FILE: Final = Path(__file__).resolve().with_name("strength.toml")
 MIN_CLAUSE_SIMILARITY: Final = 65

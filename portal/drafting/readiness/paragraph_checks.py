@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from portal.core.i18n.messages import msg
+from portal.document.document import BlockKind, Document
+from portal.document.inline import to_plain_text
 from portal.drafting.imports.reflow import find_broken_lines
 from portal.drafting.readiness.context import CheckResult, Severity
-from portal.drafting.text.document import BlockKind, Document
-from portal.drafting.text.inline import to_plain_text
 
 _MIN_BROKEN_LINES: Final = 3
 

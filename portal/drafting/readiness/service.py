@@ -11,6 +11,7 @@ from portal.campaigns import service as campaigns
 from portal.campaigns.recipients import list_address_lines
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
+from portal.document.document import Document
 from portal.drafting import service, working_copy
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
@@ -25,7 +26,6 @@ from portal.drafting.readiness.consistency_checks import (
 )
 from portal.drafting.readiness.context import CheckContext, CheckResult, ReadinessInput
 from portal.drafting.service import LetterView
-from portal.drafting.text.document import Document
 from portal.evidence import service as evidence
 from portal.members import service as members
 

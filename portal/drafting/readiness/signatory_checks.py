@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from portal.core.i18n.messages import msg
+from portal.document.document import Document
 from portal.drafting.imports.ending import find_typed_signatories
 from portal.drafting.imports.pdf_signatories import find_pdf_signatories
 from portal.drafting.readiness.context import CheckResult, Severity
-from portal.drafting.text.document import Document
 
 TYPED_SIGNATORIES: Final = "typed_signatories"
 """The code of the only warning that staff must confirm before signing opens."""

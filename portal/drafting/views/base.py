@@ -4,18 +4,18 @@ from flask import Blueprint
 
 from portal import db
 from portal.campaigns.signing_rounds import is_numbered
-from portal.drafting.composition.composer import format_deadline
-from portal.drafting.text.blocks import (
+from portal.document.blocks import (
     nest_blocks,
     split_at_coalition,
     split_at_signature,
     split_head,
     split_unprinted,
 )
-from portal.drafting.text.document import section_from_json
-from portal.drafting.text.inline import parse_inline, to_plain_text
-from portal.drafting.text.lists import format_label
-from portal.drafting.text.numbering import number_text
+from portal.document.document import section_from_json
+from portal.document.inline import parse_inline, to_plain_text
+from portal.document.lists import format_label
+from portal.document.numbering import number_text
+from portal.drafting.composition.composer import format_deadline
 
 bp = Blueprint("drafting", __name__)
 # These are used by every page that shows a letter's text.

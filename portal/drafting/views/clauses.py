@@ -12,6 +12,7 @@ from portal import db
 from portal.core.errors import Conflict, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.document import redline
 from portal.drafting.composition import library
 from portal.drafting.composition.clauses import SLOTS, check_clause_usable, describe_review
 from portal.drafting.composition.library import ClauseVersionView
@@ -28,7 +29,6 @@ from portal.drafting.filters import (
 )
 from portal.drafting.forms.clauses import LANGUAGES, ClauseDecisionForm, ClauseForm
 from portal.drafting.service import order_languages
-from portal.drafting.text import redline
 from portal.drafting.views.base import bp
 from portal.web.access import route
 from portal.web.components.table_view import get_table_listing

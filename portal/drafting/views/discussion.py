@@ -17,6 +17,11 @@ from portal.campaigns import service as campaigns
 from portal.core.errors import NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
+from portal.document.diff import diff_text
+from portal.document.document import MAX_TEXT
+from portal.document.inline import to_plain_text
+from portal.document.transfers import group_transfers
+from portal.document.word_merge import merge_words
 from portal.drafting import service
 from portal.drafting.discussion import comments, decisions, passages, policy, proposals
 from portal.drafting.discussion.comments import ThreadView
@@ -27,11 +32,6 @@ from portal.drafting.discussion.proposals import ProposalView
 from portal.drafting.forms.rich_text import RichTextField
 from portal.drafting.prosemirror import EditorMode
 from portal.drafting.service import RevisionView
-from portal.drafting.text.diff import diff_text
-from portal.drafting.text.document import MAX_TEXT
-from portal.drafting.text.inline import to_plain_text
-from portal.drafting.text.transfers import group_transfers
-from portal.drafting.text.word_merge import merge_words
 from portal.drafting.views.base import bp
 from portal.drafting.visibility import Audience, SharingMode
 from portal.web.access import route

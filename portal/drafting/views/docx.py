@@ -21,6 +21,10 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
+from portal.document.document import Document, list_body_images
+from portal.document.edits import diff_change, get_block
+from portal.document.inline import to_plain_text
+from portal.document.redline import DiffKind, DiffPiece
 from portal.drafting import service
 from portal.drafting.composition.composer import format_address_with_agent
 from portal.drafting.discussion.passages import get_language_text, get_passage
@@ -30,10 +34,6 @@ from portal.drafting.docx.writer import MIMETYPE, DocxMetadata
 from portal.drafting.finished_pdf import require_typed_text
 from portal.drafting.forms.imports import get_upload_store
 from portal.drafting.service import LetterView, RevisionView
-from portal.drafting.text.document import Document, list_body_images
-from portal.drafting.text.edits import diff_change, get_block
-from portal.drafting.text.inline import to_plain_text
-from portal.drafting.text.redline import DiffKind, DiffPiece
 from portal.drafting.views.base import bp, is_letter_numbered
 from portal.drafting.views.passage import AudienceForm, get_letter_rules
 from portal.drafting.visibility import Audience

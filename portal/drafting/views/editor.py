@@ -19,6 +19,12 @@ from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
+from portal.document import merge, plain_text
+from portal.document.blocks import build_sections, list_entries
+from portal.document.document import Block, BlockKind, BodyImage
+from portal.document.edits import get_passage_source
+from portal.document.inline import escape_inline, to_plain_text
+from portal.document.validation import check_block_text
 from portal.drafting import images, service, working_copy
 from portal.drafting.discussion import discarded
 from portal.drafting.discussion.passages import get_language_text
@@ -35,12 +41,6 @@ from portal.drafting.imports.spacing import join_recipient_lines
 from portal.drafting.imports.typed_lists import read_typed_lists
 from portal.drafting.prosemirror import sections_to_json
 from portal.drafting.service import LetterView
-from portal.drafting.text import merge, plain_text
-from portal.drafting.text.blocks import build_sections, list_entries
-from portal.drafting.text.document import Block, BlockKind, BodyImage
-from portal.drafting.text.edits import get_passage_source
-from portal.drafting.text.inline import escape_inline, to_plain_text
-from portal.drafting.text.validation import check_block_text
 from portal.drafting.views.base import bp
 from portal.drafting.views.docx import load_addressee, send_word_file
 from portal.drafting.views.finished_pdf import edit_pdf_letter, get_continue_url, replace_with_upload

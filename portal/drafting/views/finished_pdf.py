@@ -12,6 +12,8 @@ from portal.core.errors import StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
+from portal.document.plain_text import SourceParser
+from portal.document.validation import validate_document
 from portal.drafting import working_copy
 from portal.drafting.finished_pdf import load_pdf_document
 from portal.drafting.forms.imports import get_upload_store
@@ -19,8 +21,6 @@ from portal.drafting.forms.letters import LetterFileForm, PdfLetterForm, list_la
 from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.imports.service import replace_letter, set_subject
 from portal.drafting.service import LetterView
-from portal.drafting.text.plain_text import SourceParser
-from portal.drafting.text.validation import validate_document
 from portal.drafting.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor

@@ -19,6 +19,7 @@ from portal.core.errors import ValidationError
 from portal.core.i18n.default_reasons import translate_default_reason
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.document.redline import DiffKind, RedlineGroup, group_redline_rows
 from portal.drafting import service
 from portal.drafting.composition.brief import FORMAT, brief_from_toml
 from portal.drafting.discussion.proposal_queries import count_open_by_passage
@@ -28,7 +29,6 @@ from portal.drafting.forms.letters import NewLetterForm
 from portal.drafting.imports import service as imports
 from portal.drafting.readdressing import take_recipient
 from portal.drafting.service import RevisionView, order_languages
-from portal.drafting.text.redline import DiffKind, RedlineGroup, group_redline_rows
 from portal.drafting.views.base import bp
 from portal.drafting.views.wizard import redirect_after_compose
 from portal.drafting.working_copy import find_draft_for_officer
@@ -135,7 +135,7 @@ def changes(revision_id: str, since: str) -> ResponseReturnValue:
 @route(bp, "/revisions/<revision_id>/changes/<since>.pdf", Permission.revision_read)
 def changes_paper(revision_id: str, since: str) -> ResponseReturnValue:
     """Download the full redline as a PDF."""
-    from portal.drafting.text.redline_pdf import ComparedRevision, RedlinePdfContent, render_redline_pdf
+    from portal.document.redline_pdf import ComparedRevision, RedlinePdfContent, render_redline_pdf
 
     act = current_actor()
     old, new, lines = db.read(service.compare_revisions, act, old_id=since, new_id=revision_id)

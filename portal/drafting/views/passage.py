@@ -19,19 +19,19 @@ from portal.core.actor import Actor
 from portal.core.errors import NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.document import edits
+from portal.document.alignment import PassageLocation
+from portal.document.document import MAX_TEXT, BlockKind, Document
+from portal.document.edits import ChangeKind, TextChange
+from portal.document.inline import normalize_inline
+from portal.document.lists import can_number
+from portal.document.plain_text import ParsedText
 from portal.drafting import service
 from portal.drafting.discussion import comments, passages, policy, proposals
 from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH, DiscussionRules
 from portal.drafting.forms.rich_text import RichTextField
 from portal.drafting.prosemirror import EditorMode
 from portal.drafting.service import order_languages
-from portal.drafting.text import edits
-from portal.drafting.text.alignment import PassageLocation
-from portal.drafting.text.document import MAX_TEXT, BlockKind, Document
-from portal.drafting.text.edits import ChangeKind, TextChange
-from portal.drafting.text.inline import normalize_inline
-from portal.drafting.text.lists import can_number
-from portal.drafting.text.plain_text import ParsedText
 from portal.drafting.views.base import bp
 from portal.drafting.visibility import Audience, SharingMode
 from portal.web.access import route

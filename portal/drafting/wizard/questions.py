@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from portal.core.i18n.field_labels import ERROR_FIELD_LABELS
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, get_localized_text, msg
+from portal.document.inline import to_plain_text
 from portal.drafting.composition.brief import (
     JURISDICTIONS,
     FactBasis,
@@ -23,7 +24,6 @@ from portal.drafting.composition.composer import (
     PUBLICATION_CLAUSE_PREFIX,
     get_argument_name,
 )
-from portal.drafting.text.inline import to_plain_text
 from portal.drafting.wizard.fields import (
     EMPTY_CHOICE_LABEL,
     QuestionGroup,

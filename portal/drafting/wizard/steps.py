@@ -15,10 +15,10 @@ from portal.core.errors import FieldError
 from portal.core.i18n.categories import get_category_label, is_industry_category
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, get_localized_text, msg
 from portal.core.i18n.salutations import join_names
+from portal.document.document import LANGUAGE
 from portal.drafting.composition.brief import FORMAT, parse_partial_brief
 from portal.drafting.composition.clauses import Clause
 from portal.drafting.readiness.consistency_checks import detect_country
-from portal.drafting.text.document import LANGUAGE
 
 WizardAnswers = Mapping["WizardStep", Mapping[str, Any]]
 """The answers by step. Unanswered steps are absent."""

@@ -9,10 +9,10 @@ from typing import Any, Final
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
+from portal.document.document import check_font_coverage, find_unprintable
 from portal.drafting.composition.brief import JURISDICTIONS, Brief, FactBasis, Product, parse_partial_brief
 from portal.drafting.composition.clauses import Clause, ClausePurpose, select_clauses
 from portal.drafting.composition.composer import compose_draft
-from portal.drafting.text.document import check_font_coverage, find_unprintable
 from portal.drafting.wizard.steps import (
     STEP_FIELDS,
     WizardAnswers,

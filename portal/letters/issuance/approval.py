@@ -14,7 +14,7 @@ from portal.core.actor import Actor, system_actor
 from portal.core.errors import NotFound
 from portal.core.i18n.dates import DateStyle, format_instant
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
-from portal.core.statements import is_statement
+from portal.core.letter.statements import is_statement
 from portal.drafting import service as drafting
 from portal.letters.pdf.approval import ApprovalDetails
 from portal.letters.record.redaction import select_exhibits

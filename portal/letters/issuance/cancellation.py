@@ -19,7 +19,7 @@ from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
-from portal.drafting.text.document import check_text
+from portal.document.document import check_text
 from portal.jobs import queue
 from portal.letters import embargo
 from portal.letters.dto import IssueView

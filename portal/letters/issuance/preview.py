@@ -19,7 +19,7 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.drafting.text.document import Document
+from portal.document.document import Document
 from portal.letters.file_names import build_file_name
 from portal.letters.installation import Installation
 from portal.letters.issuance.approval import DraftTerms

@@ -5,7 +5,7 @@ from __future__ import annotations
 from sqlalchemy.orm import Session
 
 from portal.core.i18n.messages import msg
-from portal.drafting.text.document import Block, BlockKind, Document, Section
+from portal.document.document import Block, BlockKind, Document, Section
 from portal.letters.issuance.approval import DraftTerms
 from portal.members import service as members
 from portal.members.registry.paper import get_paper

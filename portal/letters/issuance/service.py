@@ -27,10 +27,10 @@ from portal.core.digest import digest_of
 from portal.core.errors import Conflict, StaleDataError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
-from portal.core.layouts import is_short_supplement
+from portal.core.letter.layouts import is_short_supplement
+from portal.core.letter.statements import is_statement
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
-from portal.core.statements import is_statement
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import Publication
 from portal.evidence.service import hide_omitted_exhibits

@@ -9,7 +9,7 @@ from itertools import chain
 from typing import Any
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.drafting.text.redline_pdf import replace_missing_glyphs
+from portal.document.redline_pdf import replace_missing_glyphs
 from portal.letters.pdf.page_template import WIDTH, LayoutContext, build_heading, build_paragraph
 from portal.letters.pdf.parts.annex_headings import build_annex_heading, has_works_first
 from portal.letters.pdf.parts.assembly import layout_texts

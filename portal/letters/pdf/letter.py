@@ -13,7 +13,7 @@ from typing import Any
 
 from portal.core.digest import canonical_json, digest_bytes
 from portal.core.i18n.messages import msg
-from portal.core.layouts import is_short_supplement
+from portal.core.letter.layouts import is_short_supplement
 from portal.letters.pdf.approval import ApprovalDetails, layout_approval, layout_approval_sheet
 from portal.letters.pdf.current_copy import layout_copy
 from portal.letters.pdf.labels import label

@@ -11,10 +11,10 @@ from datetime import date
 from functools import cached_property
 from typing import Any
 
-from portal.core import statements
 from portal.core.i18n.salutations import build_addressee_block
 from portal.core.i18n.stamps import localize_stamp
-from portal.core.layouts import is_short_supplement
+from portal.core.letter import statements
+from portal.core.letter.layouts import is_short_supplement
 from portal.letters.pdf.labels import (
     DRAFT_STAMP,
     REHEARSAL_STAMP,

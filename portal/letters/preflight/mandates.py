@@ -9,7 +9,7 @@ from typing import Any, Final
 from sqlalchemy.orm import Session
 
 from portal.core.i18n.messages import msg
-from portal.drafting.text.inline import to_plain_text
+from portal.document.inline import to_plain_text
 from portal.letters.preflight.findings import Finding
 from portal.letters.record.schema import iter_blocks
 

@@ -13,7 +13,7 @@ from portal.campaigns.secrets import list_terms, quote_exhibits
 from portal.campaigns.sharing import is_hidden
 from portal.campaigns.signing_rounds import list_public_exhibits, prints_exhibits_as_shown
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.statements import is_statement
+from portal.core.letter.statements import is_statement
 from portal.drafting.composition.brief import Publication
 from portal.evidence.printing import get_printed_details
 from portal.evidence.service import ExhibitView, load_exhibits, map_exhibit_texts

@@ -19,14 +19,14 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict
 from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import msg
+from portal.core.letter.statements import is_statement
 from portal.core.permissions import Permission
-from portal.core.statements import is_statement
+from portal.document.document import Document
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.composition.brief import Publication
 from portal.drafting.readiness.context import CheckResult, Severity
 from portal.drafting.readiness.signatory_checks import check_typed_signatories
-from portal.drafting.text.document import Document
 from portal.letters.installation import Installation
 from portal.letters.issuance import snapshot
 from portal.letters.preflight import disclosure, layout, publication

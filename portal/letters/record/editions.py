@@ -13,7 +13,7 @@ from itertools import chain
 from typing import Any, Final
 
 from portal.core.digest import digest_bytes
-from portal.core.statements import is_statement
+from portal.core.letter.statements import is_statement
 from portal.letters.record.offsets import list_printed_times
 from portal.letters.record.redaction import (
     find_disclosing_fields,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from portal.core import layouts
+from portal.core.letter import layouts
 
 
 def describe_presentation(frame: Mapping[str, Any], time_zone: str) -> dict[str, Any]:

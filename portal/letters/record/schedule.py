@@ -26,7 +26,7 @@ from itertools import chain
 from typing import Any, Final, NamedTuple
 from urllib.parse import unquote
 
-from portal.lib.spreadsheets.writer import write_workbook
+from portal.table_imports.spreadsheets.writer import write_workbook
 
 COLUMNS: Final = (
     "number",

@@ -15,9 +15,9 @@ from enum import StrEnum
 from functools import cache
 from typing import Any, Final
 
-from portal.core import layouts
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.i18n.categories import get_category_label
+from portal.core.letter import layouts
 from portal.letters.record.dates import format_local_dates
 from portal.letters.record.offsets import compute_utc_offsets
 from portal.letters.record.redaction import get_localized_name

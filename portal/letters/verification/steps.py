@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING, Any, Final
 from portal.audit import merkle
 from portal.audit.keys import get_base_origin
 from portal.audit.signed_note import NoteError, TlogProof, UnknownKeyError, Verifier
-from portal.core import layouts
 from portal.core.digest import canonical_json, digest_bytes, digest_of
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.layouts import is_short_supplement
+from portal.core.letter import layouts
+from portal.core.letter.layouts import is_short_supplement
 from portal.letters.record import images
 from portal.letters.record.schedule import read_schedule
 from portal.letters.record.schema import COPY_MARKER, FORMAT

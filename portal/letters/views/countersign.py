@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from portal import db
 from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission, Role
+from portal.document.document import Document
 from portal.drafting.readiness.context import CheckResult, Severity
 from portal.drafting.service import load_revision
-from portal.drafting.text.document import Document
 from portal.letters import service
 from portal.letters.dto import IssueView
 from portal.letters.preflight import publication

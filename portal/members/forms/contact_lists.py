@@ -15,11 +15,11 @@ from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
-from portal.lib.spreadsheets.table import ReadError
-from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.report import ImportReport
-from portal.lib.tables.schema import TableSchema
 from portal.members import service as members
+from portal.table_imports.spreadsheets.table import ReadError
+from portal.table_imports.tables.choices import ImportChoices
+from portal.table_imports.tables.report import ImportReport
+from portal.table_imports.tables.schema import TableSchema
 from portal.web.context import current_actor
 from portal.web.imports import (
     SETTINGS_CHANGED,

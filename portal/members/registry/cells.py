@@ -13,21 +13,21 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.patterns import compile_lazily
 from portal.identity.people.email_addresses import get_email_error
 from portal.lib.company_names import is_legal_form
-from portal.lib.contacts.fields import find_language
-from portal.lib.tables.values.countries import find_country
-from portal.lib.tables.values.numbers import expand_exponent, is_scientific_notation
-from portal.lib.tables.values.text import (
-    clean_text,
-    is_ditto,
-    is_error_value,
-    is_placeholder,
-    strip_formula_guard,
-)
 from portal.members.registry.validation import (
     MemberRow,
     get_member_country_codes,
     get_member_row_errors,
     member_row,
+)
+from portal.table_imports.contacts.fields import find_language
+from portal.table_imports.tables.values.countries import find_country
+from portal.table_imports.tables.values.numbers import expand_exponent, is_scientific_notation
+from portal.table_imports.tables.values.text import (
+    clean_text,
+    is_ditto,
+    is_error_value,
+    is_placeholder,
+    strip_formula_guard,
 )
 
 NAME_FIELDS: Final = ("name_en", "name_ja")

@@ -7,14 +7,14 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from portal.lib.spreadsheets.table import Table
-from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.headings import Exactness, HeadingMatcher
-from portal.lib.tables.reader import MappedTable, map_table
 from portal.members.dto import MemberView
 from portal.members.registry.cells import NAME_FIELDS, clean_cell
 from portal.members.registry.columns import LATER_CODE_HEADINGS, MEMBERS_SCHEMA
 from portal.members.registry.name_index import NameIndex, has_name
+from portal.table_imports.spreadsheets.table import Table
+from portal.table_imports.tables.choices import ImportChoices
+from portal.table_imports.tables.headings import Exactness, HeadingMatcher
+from portal.table_imports.tables.reader import MappedTable, map_table
 
 
 class _Evidence(NamedTuple):

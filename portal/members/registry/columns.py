@@ -6,10 +6,10 @@ from dataclasses import replace
 from typing import Final
 
 from portal.core.i18n.messages import msg
-from portal.lib.contacts.fields import LANGUAGE_FIELD, NAME_FIELDS, TITLE_FIELDS
-from portal.lib.tables.schema import TableField, TableSchema
 from portal.members.registry import cells
 from portal.members.registry.marks import MembersMatcher, choose_status
+from portal.table_imports.contacts.fields import LANGUAGE_FIELD, NAME_FIELDS, TITLE_FIELDS
+from portal.table_imports.tables.schema import TableField, TableSchema
 
 MAX_ROWS: Final = 10_000
 MAX_BYTES: Final = 4 << 20

@@ -10,13 +10,13 @@ from portal.core.errors import ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.identity.people.email_addresses import address_key
 from portal.lib.company_names import get_legal_key
-from portal.lib.contacts.addresses import extract_addresses
-from portal.lib.tables.values.text import is_placeholder
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.service import clean_person
 from portal.members.registry.cells import ParsedRow, clean_cell
 from portal.members.registry.marks import Mark, looks_current
 from portal.members.registry.validation import MemberRow
+from portal.table_imports.contacts.addresses import extract_addresses
+from portal.table_imports.tables.values.text import is_placeholder
 
 CONTACT_FIELDS: Final = frozenset({"contact_email", "contact_name", "contact_title", "contact_language"})
 IDENTIFIERS: Final = ("slug", "corporate_number", "lei")

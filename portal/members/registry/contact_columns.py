@@ -7,17 +7,17 @@ from dataclasses import replace
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.contacts import fields
-from portal.lib.contacts.addresses import has_address
-from portal.lib.contacts.reader import ContactTable, read_contacts
-from portal.lib.contacts.rows import choose_address, list_other_people, read_rows
-from portal.lib.spreadsheets.table import Table
-from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.header import HEADER_SEARCH_ROWS
-from portal.lib.tables.headings import normalize_header
-from portal.lib.tables.reader import MappedTable, map_table
-from portal.lib.tables.schema import TableField
 from portal.members.registry.columns import MEMBERS_SCHEMA
+from portal.table_imports.contacts import fields
+from portal.table_imports.contacts.addresses import has_address
+from portal.table_imports.contacts.reader import ContactTable, read_contacts
+from portal.table_imports.contacts.rows import choose_address, list_other_people, read_rows
+from portal.table_imports.spreadsheets.table import Table
+from portal.table_imports.tables.choices import ImportChoices
+from portal.table_imports.tables.header import HEADER_SEARCH_ROWS
+from portal.table_imports.tables.headings import normalize_header
+from portal.table_imports.tables.reader import MappedTable, map_table
+from portal.table_imports.tables.schema import TableField
 
 _COMPANY: Final = TableField("company", msg("Company"), fields.COMPANY_HEADINGS, fields.WEAK_COMPANY_HEADINGS)
 _SCHEMA: Final = replace(

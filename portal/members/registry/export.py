@@ -8,9 +8,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict
 from typing import Final, Protocol
 
-from portal.lib.spreadsheets.formulas import escape_formula
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.registry.validation import MEMBER_FIELDS
+from portal.table_imports.spreadsheets.formulas import escape_formula
 
 _OPTIONAL_FIELDS: Final = ("legal_name", "contact_name", "contact_title", "contact_language")
 

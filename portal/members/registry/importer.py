@@ -23,8 +23,6 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
 from portal.lib.company_names import get_legal_key
-from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.report import ImportReport
 from portal.members.dto import MemberView
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
 from portal.members.people.service import add_companies, get_contact, replace_colleagues
@@ -47,6 +45,8 @@ from portal.members.registry.review_people import update_person
 from portal.members.registry.saved_columns import get_saved_columns, save_columns
 from portal.members.registry.updates import update_member
 from portal.members.registry.validation import MEMBER_FIELDS, MemberRow, get_member_row_errors, member_row
+from portal.table_imports.tables.choices import ImportChoices
+from portal.table_imports.tables.report import ImportReport
 
 
 @dataclass(frozen=True)

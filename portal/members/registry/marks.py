@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from enum import IntEnum
 from typing import Final
 
-from portal.lib.contacts.columns import YES_OR_NO
-from portal.lib.contacts.phrases import find_field, names_person
-from portal.lib.tables.headings import Exactness, HeadingMatch, HeadingMatcher
 from portal.members.registry.cells import clean_cell
+from portal.table_imports.contacts.columns import YES_OR_NO
+from portal.table_imports.contacts.phrases import find_field, names_person
+from portal.table_imports.tables.headings import Exactness, HeadingMatch, HeadingMatcher
 
 
 class Mark(IntEnum):

@@ -16,8 +16,6 @@ from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError
 from portal.core.permissions import Permission, Role
-from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.report import ImportReport
 from portal.members.dto import MemberView, SeatView
 from portal.members.models import EndedAccess
 from portal.members.people.access import find_seat, needs_step_up
@@ -32,6 +30,8 @@ from portal.members.registry.review_companies import NAME_COLUMNS, CompanyReview
 from portal.members.registry.review_people import (
     PersonReview,
 )
+from portal.table_imports.tables.choices import ImportChoices
+from portal.table_imports.tables.report import ImportReport
 
 __all__ = [
     "NAME_COLUMNS",

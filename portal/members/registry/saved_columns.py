@@ -9,8 +9,8 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.lib.tables.saved_choices import build_saved_key
 from portal.members.models import SavedColumn
+from portal.table_imports.tables.saved_choices import build_saved_key
 
 _MAX_HEADING_LENGTH: Final = 200
 

@@ -12,19 +12,6 @@ from babel import Locale
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg, msg_plural, multilingual_message
 from portal.lib.company_names import get_base_key, get_exact_key
-from portal.lib.contacts.addresses import has_address
-from portal.lib.contacts.columns import MEMBERSHIP
-from portal.lib.contacts.fields import COMPANY_HEADINGS
-from portal.lib.spreadsheets.notices import Notice
-from portal.lib.spreadsheets.table import ReadError, Table
-from portal.lib.tables.choices import ImportChoices, Question
-from portal.lib.tables.column_question import ask_for_company
-from portal.lib.tables.headings import normalize_header
-from portal.lib.tables.mapping import sample_values
-from portal.lib.tables.reader import MappedTable, map_table, open_source
-from portal.lib.tables.report import CellIssue, ImportReport, SkippedRow
-from portal.lib.tables.saved_choices import select_saved_columns
-from portal.lib.tables.values.text import is_ditto, is_error_value, is_placeholder
 from portal.members.registry import cells
 from portal.members.registry.code_column import CodeChooser
 from portal.members.registry.columns import (
@@ -43,6 +30,19 @@ from portal.members.registry.validation import (
     get_member_country_codes,
     lacks_reading,
 )
+from portal.table_imports.contacts.addresses import has_address
+from portal.table_imports.contacts.columns import MEMBERSHIP
+from portal.table_imports.contacts.fields import COMPANY_HEADINGS
+from portal.table_imports.spreadsheets.notices import Notice
+from portal.table_imports.spreadsheets.table import ReadError, Table
+from portal.table_imports.tables.choices import ImportChoices, Question
+from portal.table_imports.tables.column_question import ask_for_company
+from portal.table_imports.tables.headings import normalize_header
+from portal.table_imports.tables.mapping import sample_values
+from portal.table_imports.tables.reader import MappedTable, map_table, open_source
+from portal.table_imports.tables.report import CellIssue, ImportReport, SkippedRow
+from portal.table_imports.tables.saved_choices import select_saved_columns
+from portal.table_imports.tables.values.text import is_ditto, is_error_value, is_placeholder
 
 MISSING_READINGS: Final = "missing-readings"
 """The code of the notice that `report_missing_readings` gives."""

@@ -23,8 +23,6 @@ from portal.core.errors import (
 )
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
-from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.report import ImportReport
 from portal.members import service as members
 from portal.members.forms.registry import (
     ConfirmMemberImportForm,
@@ -37,6 +35,8 @@ from portal.members.registry.columns import MAX_BYTES
 from portal.members.registry.questions import Question
 from portal.members.registry.review import NAME_COLUMNS, Decisions, ImportReview, review_import
 from portal.members.views.base import bp
+from portal.table_imports.tables.choices import ImportChoices
+from portal.table_imports.tables.report import ImportReport
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_errors import to_form_errors

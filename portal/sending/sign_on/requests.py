@@ -21,8 +21,8 @@ from portal.core.digest import hash_token
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
+from portal.document.document import Document
 from portal.drafting import service as drafting
-from portal.drafting.text.document import Document
 from portal.identity import rate_limits
 from portal.identity.login import emailed_codes
 from portal.identity.people.email_addresses import address_key, get_email_error

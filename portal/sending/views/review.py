@@ -20,6 +20,7 @@ from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, PortalError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
+from portal.document.redline import compare_languages
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.discussion.comments import count_awaiting_staff
@@ -27,7 +28,6 @@ from portal.drafting.docx.inside_address import format_inside_address
 from portal.drafting.imports.service import list_import_notices, list_remaining_doubts
 from portal.drafting.readiness.consistency_checks import AnnexDoubt
 from portal.drafting.readiness.service import list_annex_doubts
-from portal.drafting.text.redline import compare_languages
 from portal.drafting.tracked_requests import NumberedRequest, list_requests
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
 from portal.members import service as members

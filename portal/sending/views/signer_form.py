@@ -16,12 +16,12 @@ from wtforms.validators import Length
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
-from portal.lib.contacts.addresses import has_address
-from portal.lib.spreadsheets.notices import Notice
-from portal.lib.spreadsheets.table import ReadError
 from portal.members.forms.contact_lists import SubmittedList, read_submitted_list
 from portal.sending.signer_table import Row, SignerTable
 from portal.sending.signers import SIGNERS_SCHEMA, ParsedSigners, Signer, read_signer_table
+from portal.table_imports.contacts.addresses import has_address
+from portal.table_imports.spreadsheets.notices import Notice
+from portal.table_imports.spreadsheets.table import ReadError
 from portal.web.forms import Form
 from portal.web.imports import TABLE_FILE_TYPES, UPDATE_FIELD, has_changed_settings
 

@@ -17,7 +17,6 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.identity.people.email_addresses import address_key
 from portal.letters import supplements
-from portal.lib.tables.schema import TableField
 from portal.members.people.appointments import map_former_signers
 from portal.sending import service
 from portal.sending.drafts import list_emptied_signers, list_late_signers, list_typed_signers
@@ -31,6 +30,7 @@ from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, get_signer_fields
 from portal.signoffs.rounds.roll import build_reachable_roll
 from portal.signoffs.sign_on.links import find_obstacle
+from portal.table_imports.tables.schema import TableField
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.imports import ImportPreview

@@ -8,8 +8,8 @@ from datetime import datetime
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core import layouts
 from portal.core.actor import Actor
+from portal.core.letter import layouts
 from portal.members.names import sort_members
 from portal.signoffs import tally
 from portal.signoffs.answers import history

@@ -21,7 +21,7 @@ from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.dates import get_babel_locale
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
-from portal.drafting.text.document import check_text
+from portal.document.document import check_text
 from portal.lib.pdf.text.font_fallback import find_unprintable_char
 from portal.lib.pdf.text.sequences import remove_joiners
 from portal.members import service as members

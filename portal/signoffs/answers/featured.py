@@ -10,7 +10,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.drafting.text.document import Document
+from portal.document.document import Document
 from portal.members import service as members
 from portal.signoffs.preconditions import get_current_submission
 from portal.signoffs.rounds import coalition

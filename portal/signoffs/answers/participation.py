@@ -14,10 +14,10 @@ from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Permission, Role
+from portal.document.alignment import PassageLocation
 from portal.drafting import service as drafting
 from portal.drafting.discussion import comments
 from portal.drafting.sent_drafts import map_last_drafts
-from portal.drafting.text.alignment import PassageLocation
 from portal.drafting.visibility import Audience
 from portal.evidence.service import load_exhibits
 from portal.identity.login.emailed_codes import CODE_LIFETIME

@@ -13,8 +13,8 @@ from portal.campaigns.recipients import list_address_lines
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, get_localized_text
 from portal.core.permissions import POLICY, Permission, Role
+from portal.document.document import Document
 from portal.drafting import service as drafting
-from portal.drafting.text.document import Document
 from portal.members import service as members
 from portal.members.names import OrderRule, describe_list_position, is_sortable
 from portal.members.registry.membership import is_former_member

@@ -13,11 +13,11 @@ from sqlalchemy.orm import Session
 from portal.campaigns.recipients import get_recipient_lists, is_same_or_respelled, list_address_lines
 from portal.campaigns.service import load_campaign
 from portal.core.actor import Actor
+from portal.document import redline
 from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
 from portal.drafting.discussion.policy import find_last_discussed
 from portal.drafting.sent_drafts import list_sent_addressees, omit_addresses, select_sent_drafts
-from portal.drafting.text import redline
 from portal.members.member_merge import list_company_ids
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round

@@ -21,10 +21,10 @@ from pathlib import Path
 from typing import Any, Final
 
 from portal.core.digest import digest_of
-from portal.drafting.text.document import Block, BlockKind, Document, SubjectStyle
-from portal.drafting.text.inline import iter_links, parse_inline
-from portal.drafting.text.lists import format_label
-from portal.drafting.text.quantities import extract_quantities
+from portal.document.document import Block, BlockKind, Document, SubjectStyle
+from portal.document.inline import iter_links, parse_inline
+from portal.document.lists import format_label
+from portal.document.quantities import extract_quantities
 from portal.lib import readings
 from portal.signoffs.corrections import punctuation
 from portal.signoffs.corrections.misspellings import is_misspelling
@@ -61,7 +61,7 @@ BLOCKING_CATEGORIES: Final = frozenset(
 
 @dataclass(frozen=True)
 class FlaggedChange:
-    """A change that may affect meaning, located as in `portal.drafting.text.document`.
+    """A change that may affect meaning, located as in `portal.document.document`.
 
     ``carries``: its category. ``refused``: it cannot be accepted as an editorial correction. ``alone``: the
     passage changed in no other language.

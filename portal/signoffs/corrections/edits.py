@@ -12,12 +12,12 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import StaleDataError, ValidationError
 from portal.core.permissions import Permission
+from portal.document import redline
+from portal.document.document import BlockKind, Document
+from portal.document.inline import to_plain_text
 from portal.drafting import corrections as draft_corrections
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
-from portal.drafting.text import redline
-from portal.drafting.text.document import BlockKind, Document
-from portal.drafting.text.inline import to_plain_text
 from portal.signoffs.corrections import recipients
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.corrections.amendment_rules import RecipientChange

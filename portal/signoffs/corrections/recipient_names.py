@@ -8,8 +8,8 @@ from difflib import SequenceMatcher
 from typing import Any, Final
 
 from portal.core.i18n.salutations import strip_honorific
+from portal.core.letter.recipient_lines import list_recipient_blocks
 from portal.core.patterns import compile_lazily
-from portal.core.recipient_lines import list_recipient_blocks
 from portal.drafting.imports.addressees import PUBLIC_BODY
 from portal.drafting.imports.conventions import ADDRESSED, JOB_TITLE, ORGANIZATION
 from portal.lib.name_changes import POST_NOMINAL, NameChange, compare_spellings, split_name

@@ -9,8 +9,8 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.core.digest import digest_of
+from portal.document.document import Document
 from portal.drafting import service as drafting
-from portal.drafting.text.document import Document
 from portal.lib.name_changes import NameChange
 from portal.signoffs import consents, tally
 from portal.signoffs.corrections.amendment_rules import RecipientChange

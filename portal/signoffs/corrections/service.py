@@ -25,11 +25,11 @@ from portal.core.i18n.default_reasons import TIME_FOR_OBJECTIONS
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import POLICY, Permission
+from portal.document import redline
+from portal.document.document import Document, document_from_json
 from portal.drafting import corrections as draft_corrections
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
-from portal.drafting.text import redline
-from portal.drafting.text.document import Document, document_from_json
 from portal.identity import service as identity
 from portal.signoffs import emails, tally
 from portal.signoffs.corrections import recipients

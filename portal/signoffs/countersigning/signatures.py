@@ -15,7 +15,7 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.drafting.text.document import check_font_coverage, check_line
+from portal.document.document import check_font_coverage, check_line
 from portal.lib.pdf.image_resize import crop_to_ink
 from portal.lib.pdf.images import UnusableImageError, describe_image
 from portal.lib.storage.store import FileStore

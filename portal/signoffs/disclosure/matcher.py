@@ -19,7 +19,7 @@ from functools import lru_cache
 from itertools import accumulate
 from typing import Any, Final
 
-from portal.drafting.text.inline import Run, parse_inline
+from portal.document.inline import Run, parse_inline
 from portal.lib.company_names import get_base_key, guess_short_keys
 from portal.lib.title_keys import fold, list_short_titles, list_text_prefixes
 

@@ -25,8 +25,8 @@ from wtforms.widgets import CheckboxInput
 from portal.campaigns.choices import narrow_consents
 from portal.core.actor import step_up_binding
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.letter.statements import is_statement
 from portal.core.permissions import Permission
-from portal.core.statements import is_statement
 from portal.signoffs.answers.confirmation import UNSEEN
 from portal.signoffs.consents import fit_consents
 from portal.signoffs.disclosure.notices import MAX_PASSAGES

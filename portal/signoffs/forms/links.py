@@ -14,10 +14,10 @@ from flask_wtf.file import FileField
 from wtforms import BooleanField, HiddenField, RadioField, SelectField, StringField, TextAreaField
 from wtforms.validators import InputRequired, Length
 
+from portal.document.alignment import PassageLocation
+from portal.document.document import Document
+from portal.document.inline import to_plain_text
 from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH
-from portal.drafting.text.alignment import PassageLocation
-from portal.drafting.text.document import Document
-from portal.drafting.text.inline import to_plain_text
 from portal.members.people.colleagues import CompanyPerson
 from portal.signoffs.answers.confirmation import UNSEEN
 from portal.signoffs.forms.answers import SignoffForm

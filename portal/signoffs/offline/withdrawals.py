@@ -11,7 +11,7 @@ from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
-from portal.drafting.text.document import check_text
+from portal.document.document import check_text
 from portal.members import service as members
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import RoundView, SignoffView

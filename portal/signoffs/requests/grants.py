@@ -19,7 +19,7 @@ from portal.core.assurance import Assurance
 from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import POLICY, Permission, Role
-from portal.drafting.text.document import check_text
+from portal.document.document import check_text
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members.member_merge import get_company_id, list_company_ids

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Final
 
-from portal.lib.contacts.fields import TITLE_FIELDS
-from portal.lib.tables.schema import TableField
+from portal.table_imports.contacts.fields import TITLE_FIELDS
+from portal.table_imports.tables.schema import TableField
 
 
 @dataclass(frozen=True)

@@ -7,7 +7,7 @@ correction of the addressee applied.
 
 A frame is JSON, with texts keyed by language:
 
-- ``layout``: the letter's layout version (`portal.core.layouts`).
+- ``layout``: the letter's layout version (`portal.core.letter.layouts`).
 - ``association``: names, address lines, contact, and any ``banner``, ``logo``, ``logo_only`` and ``stamp``.
 - ``addressee``: names, office, person and address lines, and any further ``recipients`` and ``cc``.
   ``recipient_lines`` is present only if a further recipient has several lines.
@@ -46,13 +46,13 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.campaigns.recipients import list_address_lines
-from portal.core import layouts
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.recipient_lines import get_recipient_lines
-from portal.core.statements import is_statement
+from portal.core.letter import layouts
+from portal.core.letter.recipient_lines import get_recipient_lines
+from portal.core.letter.statements import is_statement
 from portal.drafting.composition.composer import format_address_with_agent
 from portal.drafting.service import LetterView
 from portal.evidence import service as evidence

@@ -9,7 +9,7 @@ from datetime import datetime
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission
-from portal.core.layouts import prints_lists_as_signed
+from portal.core.letter.layouts import prints_lists_as_signed
 from portal.core.permissions import Permission
 from portal.notifications.outbox import SendingProgress
 from portal.signoffs import service, tally

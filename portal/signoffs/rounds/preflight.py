@@ -12,9 +12,9 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
+from portal.document.document import Document
 from portal.drafting.readiness.checks import CheckResult
 from portal.drafting.service import LetterView, load_revision
-from portal.drafting.text.document import Document
 from portal.signoffs.dto import RollLine
 
 

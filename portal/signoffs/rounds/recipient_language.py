@@ -7,7 +7,7 @@ from typing import Any
 
 from babel.languages import get_official_languages
 
-from portal.core.statements import is_statement
+from portal.core.letter.statements import is_statement
 from portal.drafting.imports.languages import detect_language
 from portal.drafting.readiness.consistency_checks import detect_country
 from portal.drafting.service import LetterView

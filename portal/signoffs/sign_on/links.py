@@ -23,8 +23,8 @@ from portal.core.encryption import create_cipher
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
+from portal.document.document import check_line
 from portal.drafting import service as drafting
-from portal.drafting.text.document import check_line
 from portal.notifications import mailer
 from portal.signoffs.rounds.frame import get_assurance, takes_supporters
 from portal.signoffs.rounds.queries import list_letter_rounds

@@ -18,7 +18,7 @@ from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.drafting.text.document import check_line
+from portal.document.document import check_line
 from portal.lib.pdf.text.sequences import remove_joiners
 from portal.members.registry.printing import check_printable
 from portal.members.registry.supporters import rename_supporter

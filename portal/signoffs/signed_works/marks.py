@@ -12,7 +12,7 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.campaigns.service import CampaignView
-from portal.core.list_annex import CURRENT_METHOD
+from portal.core.letter.list_annex import CURRENT_METHOD
 from portal.signoffs.dto import RoundView
 from portal.signoffs.rounds.queries import get_round_row
 from portal.works import service as works

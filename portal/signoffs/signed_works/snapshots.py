@@ -14,7 +14,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.layouts import prints_lists_as_signed
+from portal.core.letter.layouts import prints_lists_as_signed
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import Round, RoundSnapshot, RoundState, SnapshotEvent
 from portal.signoffs.signed_works.returned_lists import find_omissions, keeps_returned_lists

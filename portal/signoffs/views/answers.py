@@ -16,8 +16,8 @@ from portal.core.errors import Conflict, FieldError, NotFound, PortalError, Stal
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
+from portal.document.document import Document
 from portal.drafting.service import order_languages
-from portal.drafting.text.document import Document
 from portal.members import service as members
 from portal.members.invitations.answers import accept_own_signer_invitation, find_own_signer_invitation
 from portal.members.views.base import switch_seat

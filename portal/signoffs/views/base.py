@@ -17,7 +17,7 @@ from portal.core.assurance import ASSURANCE_LABELS
 from portal.core.errors import FieldError
 from portal.core.i18n.default_reasons import translate_default_reason
 from portal.core.i18n.messages import LazyMessage
-from portal.core.list_annex import build_list_annex_text
+from portal.core.letter.list_annex import build_list_annex_text
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import order_languages

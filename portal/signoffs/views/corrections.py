@@ -20,10 +20,10 @@ from portal.core.i18n.default_reasons import RECIPIENT_CHANGED, TYPOS_CORRECTED,
 from portal.core.i18n.messages import msg
 from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
+from portal.document.redline import compare_languages, group_redline_rows
 from portal.drafting import service as drafting
 from portal.drafting.imports.service import list_import_notices, list_remaining_doubts
 from portal.drafting.service import order_languages
-from portal.drafting.text.redline import compare_languages, group_redline_rows
 from portal.signoffs import service, tally
 from portal.signoffs.corrections import edits, objections
 from portal.signoffs.corrections import service as corrections

@@ -26,7 +26,7 @@ from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
-from portal.drafting.text.document import check_text
+from portal.document.document import check_text
 from portal.members.seats.departures import Departure, DepartureKind, list_departures
 from portal.notifications.email_states import select_undelivered_addresses
 from portal.signoffs import emails, tally

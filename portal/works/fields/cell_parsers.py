@@ -13,9 +13,9 @@ from fractions import Fraction
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.tables.values import dates
-from portal.lib.tables.values.numbers import parse_share
-from portal.lib.tables.values.text import (
+from portal.table_imports.tables.values import dates
+from portal.table_imports.tables.values.numbers import parse_share
+from portal.table_imports.tables.values.text import (
     fold_text,
     is_negation,
 )

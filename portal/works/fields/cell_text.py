@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.pdf.text.font_fallback import describe_unprintable_char
-from portal.lib.tables.values.text import (
+from portal.table_imports.tables.values.text import (
     IGNORABLE,
     clean_text,
     has_formula_guard,

@@ -9,8 +9,8 @@ from enum import StrEnum
 from pathlib import Path
 from typing import Final
 
-from portal.lib.tables.headings import normalize_header
-from portal.lib.tables.report import ImportReport
+from portal.table_imports.tables.headings import normalize_header
+from portal.table_imports.tables.report import ImportReport
 from portal.works.fields.identifiers import SCHEME_NAMES, IdentifierScheme
 
 

@@ -8,8 +8,8 @@ from contextlib import suppress
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage
-from portal.lib.tables.values.numbers import is_scientific_notation
-from portal.lib.tables.values.text import (
+from portal.table_imports.tables.values.numbers import is_scientific_notation
+from portal.table_imports.tables.values.text import (
     clean_text,
     strip_formula_guard,
 )

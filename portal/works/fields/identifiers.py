@@ -24,7 +24,7 @@ from stdnum.exceptions import InvalidChecksum, InvalidLength, ValidationError
 from stdnum.iso7064 import mod_37_36
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.tables.values.numbers import is_scientific_notation
+from portal.table_imports.tables.values.numbers import is_scientific_notation
 from portal.works.fields.identifier_cleanup import detect_scheme, extract_identifier
 
 

@@ -13,8 +13,8 @@ from typing import Final
 from babel.core import Locale
 
 from portal.core.i18n.messages import msg
-from portal.lib.tables.values.numbers import parse_share
-from portal.lib.tables.values.text import (
+from portal.table_imports.tables.values.numbers import parse_share
+from portal.table_imports.tables.values.text import (
     fold_text,
     is_ditto,
     is_negation,

@@ -11,10 +11,10 @@ from itertools import accumulate
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.spreadsheets.table import MAX_BYTES
-from portal.lib.tables.headings import Exactness, HeadingMatch, HeadingMatcher
-from portal.lib.tables.schema import TableField, TableSchema
-from portal.lib.tables.values.text import is_ditto, is_negation, is_placeholder
+from portal.table_imports.spreadsheets.table import MAX_BYTES
+from portal.table_imports.tables.headings import Exactness, HeadingMatch, HeadingMatcher
+from portal.table_imports.tables.schema import TableField, TableSchema
+from portal.table_imports.tables.values.text import is_ditto, is_negation, is_placeholder
 from portal.works.fields import cell_parsers, cell_text, identifier_cells
 from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import IDENTIFIER_FIELDS, TITLE_FIELDS, WorkField, list_synonyms

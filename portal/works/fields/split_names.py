@@ -7,7 +7,7 @@ import unicodedata
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from portal.lib.tables.values.text import fold_text, is_placeholder
+from portal.table_imports.tables.values.text import fold_text, is_placeholder
 
 _FAMILY: Final = re.compile(r"(?:last|family)(?:name)?|surname|姓")
 _GIVEN: Final = re.compile(r"(?:first|given)(?:name)?|forename|名(?=\d*$)")

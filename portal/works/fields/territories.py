@@ -8,9 +8,9 @@ from collections.abc import Iterable
 from typing import Final
 
 from portal.core.i18n.dates import get_babel_locale
-from portal.lib.tables.values.countries import find_country, find_successors, get_country_codes
-from portal.lib.tables.values.regions import find_region
-from portal.lib.tables.values.text import fold_text, is_placeholder
+from portal.table_imports.tables.values.countries import find_country, find_successors, get_country_codes
+from portal.table_imports.tables.values.regions import find_region
+from portal.table_imports.tables.values.text import fold_text, is_placeholder
 from portal.works.fields.columns import load_synonyms
 
 WORLD: Final = "001"

@@ -10,7 +10,7 @@ from fractions import Fraction
 from typing import Any, Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.statements import is_statement
+from portal.core.letter.statements import is_statement
 from portal.works.fields.identifiers import Identifier, IdentifierScheme
 
 

@@ -16,12 +16,12 @@ from typing import Any, Final
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.normalization import fold_text
-from portal.lib.spreadsheets.notices import Notice
-from portal.lib.tables.choices import ImportChoices, Question
-from portal.lib.tables.headings import normalize_header
-from portal.lib.tables.reader import MappedTable
-from portal.lib.tables.values.dates import DateOrder, infer_date_style
-from portal.lib.tables.values.text import is_ditto, is_negation, is_placeholder
+from portal.table_imports.spreadsheets.notices import Notice
+from portal.table_imports.tables.choices import ImportChoices, Question
+from portal.table_imports.tables.headings import normalize_header
+from portal.table_imports.tables.reader import MappedTable
+from portal.table_imports.tables.values.dates import DateOrder, infer_date_style
+from portal.table_imports.tables.values.text import is_ditto, is_negation, is_placeholder
 from portal.works.fields import cell_parsers, cell_text, identifier_cells
 from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import (

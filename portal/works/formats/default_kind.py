@@ -9,9 +9,9 @@ from dataclasses import replace
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.tables.choices import ImportChoices, Question
-from portal.lib.tables.reader import MappedTable
-from portal.lib.tables.report import ImportReport
+from portal.table_imports.tables.choices import ImportChoices, Question
+from portal.table_imports.tables.reader import MappedTable
+from portal.table_imports.tables.report import ImportReport
 from portal.works.fields.cell_parsers import parse_work_kind
 from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import WorkField

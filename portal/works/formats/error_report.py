@@ -6,9 +6,9 @@ import io
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from portal.lib.spreadsheets.formulas import escape_formula
-from portal.lib.spreadsheets.reader import Grid, ReadOptions, open_table
-from portal.lib.tables.saved_choices import ERROR_COLUMN_HEADER
+from portal.table_imports.spreadsheets.formulas import escape_formula
+from portal.table_imports.spreadsheets.reader import Grid, ReadOptions, open_table
+from portal.table_imports.tables.saved_choices import ERROR_COLUMN_HEADER
 from portal.works.formats.spreadsheet import MAX_ROWS, RowProblem
 from portal.works.formats.spreadsheet_export import write_safe_csv
 

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.tables.reader import TOO_MANY_CELLS, MappedTable
-from portal.lib.tables.report import CellIssue
+from portal.table_imports.tables.reader import TOO_MANY_CELLS, MappedTable
+from portal.table_imports.tables.report import CellIssue
 from portal.works.fields.columns import COLUMN_HEADERS, IDENTIFIER_FIELDS, WorkField
 from portal.works.fields.identifier_cells import find_identifiers
 from portal.works.fields.validation import ESSENTIAL_FIELDS, WorkColumns, parse_work_columns

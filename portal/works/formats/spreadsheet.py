@@ -22,15 +22,15 @@ from typing import Any, Final
 
 from portal.core.gc_pause import pause_gc
 from portal.core.i18n.messages import msg
-from portal.lib.spreadsheets.notices import Notice
-from portal.lib.spreadsheets.reader import MAX_BYTES, ReadError, ReadOptions
-from portal.lib.spreadsheets.table import Grid
-from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.headings import Exactness, HeadingMatcher, normalize_header
-from portal.lib.tables.reader import MappedTable, open_source
-from portal.lib.tables.report import ImportReport
-from portal.lib.tables.saved_choices import select_saved_columns
-from portal.lib.tables.values.text import is_negation
+from portal.table_imports.spreadsheets.notices import Notice
+from portal.table_imports.spreadsheets.reader import MAX_BYTES, ReadError, ReadOptions
+from portal.table_imports.spreadsheets.table import Grid
+from portal.table_imports.tables.choices import ImportChoices
+from portal.table_imports.tables.headings import Exactness, HeadingMatcher, normalize_header
+from portal.table_imports.tables.reader import MappedTable, open_source
+from portal.table_imports.tables.report import ImportReport
+from portal.table_imports.tables.saved_choices import select_saved_columns
+from portal.table_imports.tables.values.text import is_negation
 from portal.works.fields.cell_parsers import parse_listing
 from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import (
@@ -240,7 +240,7 @@ def _count_sheet_rows(archive: zipfile.ZipFile, name: str, max_size: int) -> int
 def read_works_file(
     data: bytes, told: RowProgressCallback = ignore_progress, wanted: WorksImportOptions | None = None
 ) -> ReadResult:
-    """Read a works list of at most 64 MB, in any format that `portal.lib.spreadsheets.reader` opens.
+    """Read a works list of at most 64 MB, in any format that `portal.table_imports.spreadsheets.reader` opens.
 
     *told* receives the progress in rows. Raise `ReadError` if the file cannot be read at all.
     """

@@ -8,8 +8,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain
 from typing import Final
 
-from portal.lib.spreadsheets.formulas import escape_formula
-from portal.lib.spreadsheets.writer import write_workbook
+from portal.table_imports.spreadsheets.formulas import escape_formula
+from portal.table_imports.spreadsheets.writer import write_workbook
 from portal.works.fields.columns import COLUMN_HEADERS, WorkField
 from portal.works.fields.identifiers import IdentifierScheme
 from portal.works.fields.territories import format_territories

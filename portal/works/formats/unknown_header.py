@@ -6,11 +6,11 @@ from dataclasses import replace
 from typing import Final
 
 from portal.core.i18n.messages import msg
-from portal.lib.spreadsheets.table import Table
-from portal.lib.tables.choices import ImportChoices, Question
-from portal.lib.tables.header import HEADER_SEARCH_ROWS, count_texts, has_typical_value
-from portal.lib.tables.reader import MappedTable, map_table
-from portal.lib.tables.report import CellIssue
+from portal.table_imports.spreadsheets.table import Table
+from portal.table_imports.tables.choices import ImportChoices, Question
+from portal.table_imports.tables.header import HEADER_SEARCH_ROWS, count_texts, has_typical_value
+from portal.table_imports.tables.reader import MappedTable, map_table
+from portal.table_imports.tables.report import CellIssue
 from portal.works.fields.schema import WORKS_SCHEMA
 
 _KEY: Final = "first-line"

@@ -11,8 +11,8 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.i18n.messages import msg_plural
-from portal.lib.spreadsheets.notices import Notice
 from portal.members.member_merge import list_company_ids
+from portal.table_imports.spreadsheets.notices import Notice
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.formats.spreadsheet import ReadResult

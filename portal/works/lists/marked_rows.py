@@ -7,7 +7,7 @@ from operator import attrgetter
 from typing import Final
 
 from portal.core.i18n.messages import msg, msg_plural
-from portal.lib.tables.choices import Question
+from portal.table_imports.tables.choices import Question
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkListing
 from portal.works.formats.spreadsheet import ReadResult

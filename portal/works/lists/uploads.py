@@ -28,9 +28,9 @@ from portal.core.gc_pause import pause_gc
 from portal.core.i18n.messages import LazyMessage, message_from_json, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.lib.tables.report import ImportReport
-from portal.lib.tables.saved_choices import build_saved_key
-from portal.lib.tables.serialization import (
+from portal.table_imports.tables.report import ImportReport
+from portal.table_imports.tables.saved_choices import build_saved_key
+from portal.table_imports.tables.serialization import (
     choices_from_json,
     choices_to_json,
     report_from_json,

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import IO, Final
 
 from portal.core.i18n.messages import msg
-from portal.lib.spreadsheets.table import ReadError
+from portal.table_imports.spreadsheets.table import ReadError
 
 if sys.version_info >= (3, 14):
     from compression import zstd

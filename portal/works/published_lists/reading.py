@@ -11,13 +11,13 @@ from itertools import islice
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.spreadsheets.csv_reader import stream_csv
-from portal.lib.spreadsheets.notices import Notice
-from portal.lib.spreadsheets.reader import is_workbook
-from portal.lib.spreadsheets.table import NumberedRow, ReadError, Table, TooManyRowsError
-from portal.lib.tables.headings import Exactness, HeadingMatcher
-from portal.lib.tables.reader import map_table, open_source
-from portal.lib.tables.report import ImportReport
+from portal.table_imports.spreadsheets.csv_reader import stream_csv
+from portal.table_imports.spreadsheets.notices import Notice
+from portal.table_imports.spreadsheets.reader import is_workbook
+from portal.table_imports.spreadsheets.table import NumberedRow, ReadError, Table, TooManyRowsError
+from portal.table_imports.tables.headings import Exactness, HeadingMatcher
+from portal.table_imports.tables.reader import map_table, open_source
+from portal.table_imports.tables.report import ImportReport
 from portal.works.fields.columns import IDENTIFIER_FIELDS, TITLE_FIELDS, WorkField
 from portal.works.fields.identifier_cells import find_identifiers
 from portal.works.fields.identifiers import Identifier

@@ -22,10 +22,10 @@ import duckdb
 
 from portal.core.gc_pause import pause_gc
 from portal.core.i18n.messages import msg
-from portal.lib.spreadsheets.notices import Notice
-from portal.lib.spreadsheets.table import ReadError, TooManyRowsError
-from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.reader import map_table
+from portal.table_imports.spreadsheets.notices import Notice
+from portal.table_imports.spreadsheets.table import ReadError, TooManyRowsError
+from portal.table_imports.tables.choices import ImportChoices
+from portal.table_imports.tables.reader import map_table
 from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.fields.work import WorkRow
 from portal.works.formats.progress import RowProgressCallback, ignore_progress

@@ -21,10 +21,10 @@ from typing import Any, Final
 import duckdb
 
 from portal.core.i18n.messages import msg
-from portal.lib.spreadsheets.csv_reader import MAX_COLUMNS, MAX_STREAMED_CELL_LENGTH
-from portal.lib.spreadsheets.encodings import decode_text
-from portal.lib.spreadsheets.reader import is_workbook
-from portal.lib.spreadsheets.table import Grid, NumberedRow, ReadError, ReadOptions, Table
+from portal.table_imports.spreadsheets.csv_reader import MAX_COLUMNS, MAX_STREAMED_CELL_LENGTH
+from portal.table_imports.spreadsheets.encodings import decode_text
+from portal.table_imports.spreadsheets.reader import is_workbook
+from portal.table_imports.spreadsheets.table import Grid, NumberedRow, ReadError, ReadOptions, Table
 from portal.works.published_lists.reading import MAX_LIST_BYTES, open_rows
 
 _SAMPLE_ROWS: Final = 2_000

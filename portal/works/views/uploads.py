@@ -17,7 +17,7 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.lib.tables.saved_choices import build_saved_key
+from portal.table_imports.tables.saved_choices import build_saved_key
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.imports import (

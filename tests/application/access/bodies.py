@@ -25,7 +25,6 @@ from portal.drafting.discussion import decisions
 from portal.drafting.docx import writer
 from portal.drafting.wizard import examples
 from portal.drafting.wizard import service as wizard
-from portal.lib.tables.choices import ImportChoices
 from portal.members import service as members
 from portal.members.registry.review import Decisions, review_import
 from portal.people import member_merge
@@ -38,6 +37,7 @@ from portal.signoffs.offline.queries import get_offline_answer
 from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.signed_works.changes import get_letter_changes
 from portal.signoffs.signed_works.entries import list_entries
+from portal.table_imports.tables.choices import ImportChoices
 from portal.works import service as works
 from tests.application.access.world import PASSWORD, World
 from tests.support.scenarios.images import make_image

@@ -21,12 +21,12 @@ from portal.core.permissions import Role
 from portal.correspondence import service as correspondence
 from portal.correspondence.escalation import mandates
 from portal.correspondence.service import Assessment, Attachment, DeliveryChannel
+from portal.document.edits import ChangeKind, TextChange
 from portal.drafting import service as drafting
 from portal.drafting import visibility, working_copy
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
 from portal.drafting.discussion import comments, policy, proposals
-from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.wizard import service as wizard
 from portal.evidence.offers import offer_evidence
 from portal.identity import service as identity

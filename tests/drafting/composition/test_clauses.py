@@ -6,6 +6,7 @@ from datetime import date, timedelta
 
 import pytest
 
+from portal.document.markup import check_marks
 from portal.drafting.composition.brief import Tone
 from portal.drafting.composition.clauses import (
     JURISDICTIONS,
@@ -17,7 +18,6 @@ from portal.drafting.composition.clauses import (
     parse_clause,
     select_clauses,
 )
-from portal.drafting.text.markup import check_marks
 
 DAY = date(2026, 12, 18)
 FRAMES = {

@@ -9,11 +9,11 @@ import tomli_w
 
 from portal.config import ROOT
 from portal.core.errors import ValidationError
+from portal.document.markup import strip_markup
+from portal.document.validation import find_document_errors
 from portal.drafting.composition.brief import Demand, Publication, Tone, brief_from_json, brief_from_toml
 from portal.drafting.composition.clauses import SLOT, ClausePurpose, load_builtin_clauses
 from portal.drafting.composition.composer import compose_draft, format_deadline, format_exhibit_numbers
-from portal.drafting.text.markup import strip_markup
-from portal.drafting.text.validation import find_document_errors
 from portal.drafting.wizard.fields import to_form_value
 from portal.drafting.wizard.questions import build_questions, parse_step_answers
 from portal.drafting.wizard.steps import WizardContext, WizardMember, assemble_brief, split_brief

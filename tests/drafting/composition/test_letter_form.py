@@ -6,13 +6,13 @@ from datetime import date
 
 import pytest
 
-from portal.core.annexes import assign_annex_letters
+from portal.core.letter.annexes import assign_annex_letters
+from portal.document.blocks import build_sections, list_entries
+from portal.document.document import BlockKind
 from portal.drafting.composition.brief import Demand, PaperSize, Tone
 from portal.drafting.composition.clauses import load_builtin_clauses
 from portal.drafting.composition.composer import compose_draft
 from portal.drafting.composition.formulas import convert_to_us_english, summarize_demands
-from portal.drafting.text.blocks import build_sections, list_entries
-from portal.drafting.text.document import BlockKind
 from portal.drafting.wizard.steps import DEFAULT_DEMANDS
 from portal.rehearsal.example_letters import load_example_brief
 

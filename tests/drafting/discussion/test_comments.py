@@ -9,11 +9,11 @@ from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
+from portal.document import edits, plain_text
+from portal.document.edits import ChangeKind, TextChange
 from portal.drafting import service
 from portal.drafting.antitrust import holds
 from portal.drafting.discussion import comments, policy
-from portal.drafting.text import edits, plain_text
-from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.visibility import Audience, SharingMode
 from tests.conftest import make_actor
 from tests.signoffs.scenario import build_scenario

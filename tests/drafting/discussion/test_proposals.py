@@ -7,13 +7,13 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
+from portal.document import edits, plain_text, redline
+from portal.document.edits import ChangeKind, TextChange
+from portal.document.redline import rebuild_new_text, rebuild_old_text
 from portal.drafting import service, working_copy
 from portal.drafting.discussion import decisions, proposal_queries, proposals
 from portal.drafting.discussion.proposal_rebase import PassageChanged
 from portal.drafting.discussion.proposals import ProposalState
-from portal.drafting.text import edits, plain_text, redline
-from portal.drafting.text.edits import ChangeKind, TextChange
-from portal.drafting.text.redline import rebuild_new_text, rebuild_old_text
 from portal.drafting.visibility import Audience, SharingMode
 from tests.signoffs.scenario import build_scenario
 from tests.support.scenarios.comments import get_latest_revision, get_passage, get_signatory, set_sharing

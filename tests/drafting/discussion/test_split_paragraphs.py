@@ -3,10 +3,10 @@
 import pytest
 
 from portal import db
+from portal.document.edits import apply_changes
+from portal.document.follow import follow_change
+from portal.document.plain_text import parse_source, remove_ids
 from portal.drafting.models import Proposal
-from portal.drafting.text.edits import apply_changes
-from portal.drafting.text.follow import follow_change
-from portal.drafting.text.plain_text import parse_source, remove_ids
 from tests.signoffs.scenario import build_scenario
 from tests.support.scenarios.shared_draft import SharedDraft
 

@@ -4,10 +4,10 @@ import pytest
 
 from portal import db
 from portal.core.errors import Conflict
+from portal.document.plain_text import remove_ids
 from portal.drafting.discussion import decisions, proposals
 from portal.drafting.docx import importer, package, reader
 from portal.drafting.models import Proposal, ProposalState
-from portal.drafting.text.plain_text import remove_ids
 from portal.drafting.visibility import Audience
 from tests.drafting.docx.word_editor import WordSimulator
 from tests.drafting.letters import export_to_word

@@ -4,13 +4,13 @@ from copy import deepcopy
 
 import pytest
 
+from portal.document.blocks import Heading, build_sections, list_entries
+from portal.document.document import Block, BlockKind
+from portal.document.plain_text import ParsedText
 from portal.drafting.docx.drawings import DocxImage
 from portal.drafting.docx.writer import write_docx
 from portal.drafting.imports.docx import prepare_imported_image
 from portal.drafting.imports.reader import ImportedLetter, import_file
-from portal.drafting.text.blocks import Heading, build_sections, list_entries
-from portal.drafting.text.document import Block, BlockKind
-from portal.drafting.text.plain_text import ParsedText
 from tests.drafting.docx.word_editor import WordSimulator, make_element, qualify_name, read_part, repack_docx
 from tests.drafting.docx.word_letter import ABOUT, apply_imported_changes, import_letter, make_image
 

@@ -4,11 +4,11 @@ from dataclasses import replace
 
 import pytest
 
+from portal.document.document import BlockKind
+from portal.document.numbering import number_text
 from portal.drafting.docx import package, writer
 from portal.drafting.docx.formatting import WordFormatting
 from portal.drafting.imports.docx import read_docx
-from portal.drafting.text.document import BlockKind
-from portal.drafting.text.numbering import number_text
 from tests.drafting.docx.word_editor import WordSimulator, qualify_name
 from tests.drafting.docx.word_letter import (
     ABOUT,

@@ -5,10 +5,10 @@ from copy import deepcopy
 import pytest
 
 from portal.core.errors import ValidationError
+from portal.document.edits import apply_changes
+from portal.document.plain_text import ParsedText, parse_document, remove_ids, text_to_source
 from portal.drafting.docx.package import open_docx
 from portal.drafting.docx.reader import read_docx_edits
-from portal.drafting.text.edits import apply_changes
-from portal.drafting.text.plain_text import ParsedText, parse_document, remove_ids, text_to_source
 from tests.drafting.docx.word_editor import (
     WordSimulator,
     make_element,

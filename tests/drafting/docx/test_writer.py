@@ -9,6 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from lxml import etree
 
+from portal.document.document import Block, BlockKind
+from portal.document.inline import Run, parse_inline, to_plain_text, write_inline
 from portal.drafting.docx.structure import (
     NOTE_MARK,
     assign_bookmark_names,
@@ -16,8 +18,6 @@ from portal.drafting.docx.structure import (
     map_source_chars,
 )
 from portal.drafting.docx.tracked_changes import apply_to_source
-from portal.drafting.text.document import Block, BlockKind
-from portal.drafting.text.inline import Run, parse_inline, to_plain_text, write_inline
 from tests.drafting.docx.word_editor import WordSimulator, qualify_name, read_part, repack_docx
 from tests.drafting.docx.word_letter import (
     LETTER,

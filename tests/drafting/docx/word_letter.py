@@ -6,14 +6,14 @@ from datetime import UTC, date, datetime
 
 from PIL import Image
 
+from portal.document.document import Block, BlockKind, Document, Section
+from portal.document.edits import apply_changes
+from portal.document.inline import to_plain_text
+from portal.document.plain_text import ParsedText
+from portal.document.validation import validate_document
 from portal.drafting.docx import package, reader, writer
 from portal.drafting.docx.writer import DocxMetadata
 from portal.drafting.images import prepare_image
-from portal.drafting.text.document import Block, BlockKind, Document, Section
-from portal.drafting.text.edits import apply_changes
-from portal.drafting.text.inline import to_plain_text
-from portal.drafting.text.plain_text import ParsedText
-from portal.drafting.text.validation import validate_document
 
 ABOUT = DocxMetadata(letter=1, revision=3, published_at=datetime(2026, 11, 21, 9, tzinfo=UTC))
 

@@ -10,13 +10,13 @@ from datetime import UTC, datetime
 import pytest
 
 from portal.core.errors import ValidationError
+from portal.document.blocks import list_entries
+from portal.document.inline import to_plain_text
 from portal.drafting.docx.structure import W
 from portal.drafting.docx.writer import DocxMetadata, write_docx
 from portal.drafting.imports import reader
 from portal.drafting.imports.html import read_html
 from portal.drafting.imports.losses import Loss
-from portal.drafting.text.blocks import list_entries
-from portal.drafting.text.inline import to_plain_text
 from tests.drafting.docx.word_editor import repack_docx
 from tests.drafting.letters import ENGLISH, export_to_word, import_document
 

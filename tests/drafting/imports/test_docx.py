@@ -9,12 +9,12 @@ from PIL import Image
 
 from portal import db
 from portal.core.errors import ValidationError
+from portal.document.document import MAX_IMAGES, check_font_coverage
 from portal.drafting.docx.package import open_docx
 from portal.drafting.docx.structure import R, W
 from portal.drafting.imports.docx import read_docx
 from portal.drafting.imports.reader import import_file
 from portal.drafting.imports.symbols import decode_symbols
-from portal.drafting.text.document import MAX_IMAGES, check_font_coverage
 from portal.drafting.tracked_requests import list_requests
 from tests.drafting.docx.word_editor import read_part, repack_docx
 from tests.drafting.letters import ENGLISH, export_to_word, import_document, to_source

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from lxml import etree
 
 from portal.campaigns.recipients import list_recipient_errors
+from portal.document.document import BlockKind, SubjectStyle
 from portal.drafting.docx.package import DocxParts
 from portal.drafting.docx.structure import W
 from portal.drafting.imports.addressees import detect_addressee
@@ -19,7 +20,6 @@ from portal.drafting.imports.letterhead import Letterhead
 from portal.drafting.imports.losses import Loss
 from portal.drafting.imports.reader import build_letter, import_text
 from portal.drafting.imports.service import _drop_recipient_blocks, set_subject
-from portal.drafting.text.document import BlockKind, SubjectStyle
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.parts.letter_text import LetterText
 from portal.letters.pdf.parts.opening import layout_opening

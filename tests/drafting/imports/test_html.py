@@ -3,8 +3,8 @@
 import pytest
 
 from portal.core.errors import ValidationError
+from portal.document.lists import format_label
 from portal.drafting.imports.html import read_html
-from portal.drafting.text.lists import format_label
 
 PRIVATE = {
     "Word comment": ("comments", "<a class=msocomanchor>[K1]</a><div style='mso-element:\ncomment-list'><p>Secret</p></div>"),

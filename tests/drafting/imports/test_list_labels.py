@@ -2,12 +2,12 @@
 
 import pytest
 
+from portal.document.inline import to_plain_text
+from portal.document.lists import format_label
 from portal.drafting.docx.package import open_docx
 from portal.drafting.docx.structure import W
 from portal.drafting.imports.docx import read_docx
 from portal.drafting.imports.losses import Loss
-from portal.drafting.text.inline import to_plain_text
-from portal.drafting.text.lists import format_label
 from tests.drafting.docx.word_editor import repack_docx
 from tests.drafting.letters import ENGLISH, export_to_word, import_document
 

@@ -7,18 +7,18 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.core.errors import ValidationError
+from portal.document.blocks import list_entries
+from portal.document.document import Block, BlockKind
+from portal.document.inline import to_plain_text
+from portal.document.lists import MAX_NUMBER
+from portal.document.plain_text import parse_source
+from portal.document.validation import find_document_errors
 from portal.drafting.imports.assembly import find_letter_parts
 from portal.drafting.imports.ending import find_typed_signatories
 from portal.drafting.imports.letterhead import Letterhead
 from portal.drafting.imports.losses import Body, Loss
 from portal.drafting.imports.parts import REPLACED_PARTS, Part
 from portal.drafting.imports.reader import build_letter, import_text
-from portal.drafting.text.blocks import list_entries
-from portal.drafting.text.document import Block, BlockKind
-from portal.drafting.text.inline import to_plain_text
-from portal.drafting.text.lists import MAX_NUMBER
-from portal.drafting.text.plain_text import parse_source
-from portal.drafting.text.validation import find_document_errors
 from tests.drafting.letters import to_source
 
 BODY = "We ask you to defer the new grain tariff until the harvest is in."

@@ -2,11 +2,11 @@
 
 import pytest
 
+from portal.document.inline import to_plain_text
 from portal.drafting.imports.html import read_html
 from portal.drafting.imports.losses import Loss
 from portal.drafting.imports.markdown import repair_pasted_lines
 from portal.drafting.imports.reader import import_text, read_text
-from portal.drafting.text.inline import to_plain_text
 
 FIRST = "Our members have read the new tariff with care, and they fear that the"
 SECOND = "smaller yards will not be able to pay it before the start of the next"

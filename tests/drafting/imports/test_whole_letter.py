@@ -8,6 +8,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from lxml import etree
 
+from portal.document.blocks import Heading, list_entries
+from portal.document.document import BlockKind
+from portal.document.inline import to_plain_text
 from portal.drafting.docx.package import DocxParts
 from portal.drafting.docx.structure import W
 from portal.drafting.imports.addressees import detect_addressee
@@ -15,9 +18,6 @@ from portal.drafting.imports.docx import read_docx
 from portal.drafting.imports.letterhead import Letterhead
 from portal.drafting.imports.parts import REPLACED_PARTS
 from portal.drafting.imports.reader import build_letter, import_text
-from portal.drafting.text.blocks import Heading, list_entries
-from portal.drafting.text.document import BlockKind
-from portal.drafting.text.inline import to_plain_text
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.parts.body import layout_cc
 from portal.letters.pdf.parts.letter_text import LetterText

@@ -4,14 +4,14 @@ from dataclasses import replace
 
 import pytest
 
-from portal.core.annexes import assign_annex_letters
+from portal.core.letter.annexes import assign_annex_letters
+from portal.document.document import Block, BlockKind, FinishedPdf, Section
 from portal.drafting.readiness.consistency_checks import (
     check_annex_references,
     find_missing_annexes,
     find_moved_annexes,
 )
 from portal.drafting.readiness.context import CheckContext
-from portal.drafting.text.document import Block, BlockKind, FinishedPdf, Section
 from tests.drafting.readiness.test_checks import GOOD
 
 OWN = {"brief": None, "exhibits": frozenset(), "has_schedule": False}

@@ -7,8 +7,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from portal import db
+from portal.document.edits import make_rewording
 from portal.drafting.discussion import decisions, proposals
-from portal.drafting.text.edits import make_rewording
 from portal.drafting.visibility import Audience
 from tests.signoffs.scenario import build_scenario
 from tests.support.scenarios.shared_draft import SharedDraft, read_form

@@ -6,10 +6,10 @@ import lxml.html
 import pytest
 
 from portal import db
+from portal.document import edits
+from portal.document.edits import ChangeKind, TextChange
 from portal.drafting import working_copy
 from portal.drafting.discussion import comments, policy, proposals
-from portal.drafting.text import edits
-from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.visibility import SharingMode
 from portal.notifications import delivery, mailer
 from tests.application.small_app import client_of, submit

@@ -12,6 +12,8 @@ from flask import Flask
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
+from portal.document.document import Block, BlockKind
+from portal.document.plain_text import append_to_body
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.discussion import comments, proposals
@@ -20,8 +22,6 @@ from portal.drafting.docx.reader import read_docx_edits
 from portal.drafting.docx.writer import DocxMetadata, write_docx
 from portal.drafting.images import store_images
 from portal.drafting.imports.docx import read_docx
-from portal.drafting.text.document import Block, BlockKind
-from portal.drafting.text.plain_text import append_to_body
 from portal.drafting.visibility import SharingMode
 from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.pending_uploads import PendingUploadStore

@@ -12,10 +12,10 @@ from portal.audit import log
 from portal.audit.keys import load_or_make_signer
 from portal.core.actor import system_actor
 from portal.core.errors import ValidationError
+from portal.document.document import Block, BlockKind, BodyImage
+from portal.document.plain_text import append_to_body
 from portal.drafting import images, working_copy
 from portal.drafting.imports.service import copy_letter
-from portal.drafting.text.document import Block, BlockKind, BodyImage
-from portal.drafting.text.plain_text import append_to_body
 from portal.lib.pdf.images import describe_image
 from portal.ops.backup.file_refs import list_referenced_digests, list_required_digests
 from portal.signoffs import service as signoffs

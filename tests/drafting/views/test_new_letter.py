@@ -9,6 +9,7 @@ import lxml.html
 import pytest
 
 from portal import db
+from portal.document.edits import ChangeKind, TextChange
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.composition.formulas import get_section_heading
@@ -17,7 +18,6 @@ from portal.drafting.imports.letterhead import Letterhead
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
 from portal.drafting.prosemirror import EditorMode, source_to_json
-from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.visibility import Audience
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of, submit

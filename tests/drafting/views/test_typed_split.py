@@ -4,8 +4,8 @@ import json
 
 import pytest
 
+from portal.document.plain_text import remove_ids
 from portal.drafting.prosemirror import EditorMode, source_to_json
-from portal.drafting.text.plain_text import remove_ids
 from tests.signoffs.scenario import build_scenario
 from tests.support.scenarios.shared_draft import SharedDraft, read_form
 

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from portal.core.errors import ValidationError
+from portal.document.document import MAX_DEMANDS
 from portal.drafting.composition.brief import brief_from_json, brief_from_toml
 from portal.drafting.composition.clauses import Clause, ClausePurpose, load_builtin_clauses
-from portal.drafting.text.document import MAX_DEMANDS
 from portal.drafting.wizard.error_messages import explain_errors
 from portal.drafting.wizard.examples import load_example_brief
 from portal.drafting.wizard.fields import set_at_path

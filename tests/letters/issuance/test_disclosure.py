@@ -7,8 +7,8 @@ import pytest
 
 from portal import db
 from portal.core.errors import Conflict, ValidationError
+from portal.document.document import document_from_json
 from portal.drafting.follow_ups import create_follow_up_letter
-from portal.drafting.text.document import document_from_json
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.preflight.disclosure import check_disclosure

@@ -7,8 +7,8 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns.sharing import is_publishable, require_kept
-from portal.core import layouts
 from portal.core.errors import UnconfirmedPassagesError
+from portal.core.letter import layouts
 from portal.members.models import Member
 from portal.rehearsal.scenario import submit_works_file
 from tests.support.disclosure import Campaign

@@ -6,8 +6,8 @@ from datetime import timedelta
 import pytest
 
 from portal import db
+from portal.document.edits import make_rewording
 from portal.drafting.discussion import decisions, proposal_queries, proposals
-from portal.drafting.text.edits import make_rewording
 from portal.drafting.visibility import Audience
 from portal.letters.issuance.cancellation import cancel_issue
 from portal.letters.issuance.service import reserve_issue

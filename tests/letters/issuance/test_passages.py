@@ -9,8 +9,8 @@ from werkzeug.datastructures import MultiDict
 
 from portal import db
 from portal.audit.models import LogEntry
-from portal.core import layouts
 from portal.core.errors import Conflict
+from portal.core.letter import layouts
 from portal.correspondence.text_review import list_texts_to_check
 from portal.drafting.composition.brief import Publication
 from portal.letters import supplements

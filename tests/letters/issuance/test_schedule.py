@@ -7,7 +7,7 @@ import pytest
 from pyhanko.pdf_utils.reader import PdfFileReader
 
 from portal import db
-from portal.core import layouts
+from portal.core.letter import layouts
 from portal.letters.issuance import snapshot
 from portal.letters.pdf.legacy import annexes
 from portal.letters.pdf.letter import render_letter_pdf

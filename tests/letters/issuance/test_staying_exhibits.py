@@ -13,8 +13,8 @@ from werkzeug.datastructures import MultiDict
 from portal import db
 from portal.campaigns import sharing
 from portal.campaigns.secrets import find_secrets
-from portal.core import layouts
 from portal.core.errors import Conflict
+from portal.core.letter import layouts
 from portal.correspondence import text_review
 from portal.evidence import service as evidence
 from portal.letters.issuance.edition_terms import EditionTerms

@@ -1,6 +1,6 @@
 """A letter record with every part of the form, and readers for its PDF."""
 
-from portal.drafting.text.plain_text import parse_source
+from portal.document.plain_text import parse_source
 from portal.letters.pdf.letter import render_text_pdf
 from tests.lib.pdf.examples import make_sample_letter
 from tests.lib.pdf.poppler import extract_pdf_pages, strip_whitespace

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from portal.core.annexes import assign_annex_letters
+from portal.core.letter.annexes import assign_annex_letters
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.parts.assembly import layout_letter
 from portal.letters.pdf.parts.exhibits import layout_exhibits

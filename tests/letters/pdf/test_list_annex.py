@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from portal.core.list_annex import build_list_annex_text
+from portal.core.letter.list_annex import build_list_annex_text
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind, build_full_record

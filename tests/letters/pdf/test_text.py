@@ -3,7 +3,7 @@
 import pytest
 from hypothesis import given
 
-from portal.drafting.text.plain_text import parse_source
+from portal.document.plain_text import parse_source
 from portal.letters.pdf.letter import render_letter_pdf
 from tests.drafting.strategies import letter_texts
 from tests.lib.pdf.examples import make_sample_letter

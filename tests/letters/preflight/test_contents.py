@@ -38,7 +38,7 @@ def installation(tmp_path):
 @pytest.fixture
 def layout_8(monkeypatch):
     """Open rounds in the last layout that leaves out disputed works."""
-    monkeypatch.setattr("portal.core.layouts.CURRENT", 8)
+    monkeypatch.setattr("portal.core.letter.layouts.CURRENT", 8)
 
 
 def make_scenario(count):

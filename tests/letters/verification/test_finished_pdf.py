@@ -12,7 +12,7 @@ import pytest
 from pyhanko.pdf_utils.generic import TextStringObject
 
 from portal.core.digest import digest_bytes
-from portal.drafting.text.document import Block, BlockKind, Document, FinishedPdf, Section
+from portal.document.document import Block, BlockKind, Document, FinishedPdf, Section
 from portal.letters.pdf.letter import render_letter_pdf, render_text_pdf
 from portal.letters.record.schedule import read_schedule, write_schedule
 from portal.letters.record.schema import EditionKind

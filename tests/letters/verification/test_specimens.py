@@ -15,7 +15,7 @@ import pytest
 
 from portal.audit.signed_note import Signer
 from portal.config import ROOT
-from portal.core import layouts
+from portal.core.letter import layouts
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record.schema import LAYOUT, OLDEST_LAYOUT, EditionKind, build_full_record
 from portal.letters.seal.signer import seal_pdf

@@ -10,7 +10,7 @@ from babel.core import Locale
 from portal.lib.charts.maps import WORLD_MAP_FILE, draw_world_map, is_on_map
 from portal.lib.charts.shapes import ChartLabels, areas_overlap, get_label_bounds
 from portal.lib.charts.svg import render_svg
-from portal.lib.tables.values.countries import get_country_codes
+from portal.table_imports.tables.values.countries import get_country_codes
 from tests.lib.pdf.images import assert_valid_chart, find_shapes, get_label_texts, parse_chart_svg
 
 CHART_LABELS = ChartLabels("territories", "Territories & <works>", "Japan 9")

@@ -4,10 +4,10 @@ import pytest
 
 from portal import db
 from portal.core.permissions import Role
-from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.headings import normalize_header
 from portal.members import service as members
 from portal.members.registry.spreadsheet import read_members_csv
+from portal.table_imports.tables.choices import ImportChoices
+from portal.table_imports.tables.headings import normalize_header
 from tests.conftest import make_actor
 from tests.support.member_import import import_members
 

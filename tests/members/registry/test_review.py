@@ -11,7 +11,6 @@ from portal import db
 from portal.core.errors import StaleDataError, ValidationError
 from portal.core.permissions import Role
 from portal.jobs.models import Job
-from portal.lib.tables.choices import ImportChoices
 from portal.members import service as members
 from portal.members.models import EndedAccess
 from portal.members.people import service as people
@@ -22,6 +21,7 @@ from portal.members.registry.importer import plan_import
 from portal.members.registry.membership import set_has_left
 from portal.members.registry.review import Decisions, review_import
 from portal.members.registry.spreadsheet import read_members_csv
+from portal.table_imports.tables.choices import ImportChoices
 from tests.conftest import make_actor
 from tests.support.member_import import import_members
 from tests.support.tiers import SOAK

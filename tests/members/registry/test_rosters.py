@@ -2,10 +2,10 @@
 
 import pytest
 
-from portal.lib.tables.choices import ImportChoices
 from portal.members.registry.export import get_member_cells, write_members_csv
 from portal.members.registry.spreadsheet import read_members_csv
 from portal.members.registry.validation import MemberRow
+from portal.table_imports.tables.choices import ImportChoices
 
 
 def read(text, **choices):

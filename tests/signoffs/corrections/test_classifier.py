@@ -10,9 +10,9 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
+from portal.document.document import Block, BlockKind, Document, Section
 from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.composition.composer import compose_draft
-from portal.drafting.text.document import Block, BlockKind, Document, Section
 from portal.drafting.wizard import examples
 from portal.signoffs.corrections.classifier import ChangeCategory, count_typo_fixes, find_flagged_changes
 

@@ -271,7 +271,7 @@ def test_third_coalition_wording_gives_no_count(total, named, featured, has_indu
 
 
 def test_older_round_keeps_its_count_but_shows_it_only_to_staff(voting, monkeypatch):
-    monkeypatch.setattr("portal.core.layouts.CURRENT", 12)
+    monkeypatch.setattr("portal.core.letter.layouts.CURRENT", 12)
     voting.open(visibility="counts")
     voting.sign(0)
     assert preview_paragraph(voting, voting.staff).startswith("There is one Member: ")

@@ -48,7 +48,7 @@ def test_shared_identifier_removes_works_and_makes_tasks_only_in_an_earlier_roun
     site, scenario, draft, monkeypatch, layout
 ):
     with monkeypatch.context() as patch:
-        patch.setattr("portal.core.layouts.CURRENT", layout)
+        patch.setattr("portal.core.letter.layouts.CURRENT", layout)
         scenario.open()
     for member in (0, 1):
         sign_with(scenario, member)
@@ -79,7 +79,7 @@ def test_shared_identifier_removes_works_and_makes_tasks_only_in_an_earlier_roun
 def test_entry_that_is_not_public_is_not_revealed_by_an_earlier_round_or_by_staff(
     scenario, monkeypatch, choices
 ):
-    monkeypatch.setattr("portal.core.layouts.CURRENT", 8)
+    monkeypatch.setattr("portal.core.letter.layouts.CURRENT", 8)
     scenario.open()
     if choices:
         sign_with(scenario, 1, **choices)

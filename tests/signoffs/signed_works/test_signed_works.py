@@ -217,7 +217,7 @@ def test_works_list_submitted_after_closing_does_not_change_schedule(scenario, s
 
 @pytest.mark.variation
 def test_claim_answered_after_closing_does_not_add_work_in_layout_8(scenario, schedule, monkeypatch):
-    monkeypatch.setattr("portal.core.layouts.CURRENT", 8)
+    monkeypatch.setattr("portal.core.letter.layouts.CURRENT", 8)
     for member in (0, 1):
         submit(scenario, member, OLD)
     run_as(scenario, 0, works.mark_joint, keys=list_claim_keys(scenario, 0))

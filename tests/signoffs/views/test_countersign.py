@@ -71,7 +71,7 @@ def test_officers_are_printed_in_the_order_of_the_users_page(site, status):  # n
 @pytest.mark.variation
 @pytest.mark.parametrize(("layout", "order"), [(14, [1, 2, 0]), (15, [0, 1, 2])])
 def test_signatories_are_listed_in_the_letters_order(site, monkeypatch, layout, order):  # noqa: F811
-    monkeypatch.setattr("portal.core.layouts.CURRENT", layout)
+    monkeypatch.setattr("portal.core.letter.layouts.CURRENT", layout)
     scenario = site.scenario
     member = db.fetch(members.load_member, scenario.member_ids[0])
     row = replace(members.MemberRow.from_view(member), reading="ワタリ")

@@ -5,9 +5,9 @@ from datetime import timedelta
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.permissions import Role
+from portal.document.plain_text import document_to_source
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
-from portal.drafting.text.plain_text import document_to_source
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import edits, objections
 from portal.signoffs.corrections import service as corrections

@@ -4,7 +4,7 @@ from fractions import Fraction
 
 import pytest
 
-from portal.lib.tables.values.countries import get_country_codes
+from portal.table_imports.tables.values.countries import get_country_codes
 from portal.works.fields import cell_parsers as parsers
 from portal.works.fields import cell_text, identifier_cells, multi_value_cells
 from portal.works.fields.cell_text import CellError

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.lib.tables.values.countries import get_country_codes
+from portal.table_imports.tables.values.countries import get_country_codes
 from portal.works.fields.columns import WorkField
 from portal.works.fields.territories import (
     WORLD,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from portal.lib.spreadsheets.table import ReadError
+from portal.table_imports.spreadsheets.table import ReadError
 from portal.works.formats.spreadsheet import read_works_file
 
 

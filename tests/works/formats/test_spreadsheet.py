@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.lib.pdf.text.font_fallback import find_unprintable_char
-from portal.lib.spreadsheets.formulas import escape_formula
-from portal.lib.tables.values.text import is_ditto, is_placeholder
+from portal.table_imports.spreadsheets.formulas import escape_formula
+from portal.table_imports.tables.values.text import is_ditto, is_placeholder
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import (

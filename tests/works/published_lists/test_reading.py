@@ -2,7 +2,7 @@
 
 import pytest
 
-from portal.lib.spreadsheets.table import ReadError
+from portal.table_imports.spreadsheets.table import ReadError
 from portal.works.published_lists import reading
 from portal.works.published_lists.matching import ListRow
 from portal.works.published_lists.reading import read_list

@@ -8,8 +8,8 @@ import zipfile
 import duckdb
 import pytest
 
-from portal.lib.spreadsheets.reader import open_table
-from portal.lib.spreadsheets.table import ReadError
+from portal.table_imports.spreadsheets.reader import open_table
+from portal.table_imports.spreadsheets.table import ReadError
 from portal.works.fields.work import WorkRow
 from portal.works.published_lists import files, scan, sources
 from tests.works.workbooks import build_xlsx

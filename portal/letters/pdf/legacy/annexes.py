@@ -7,7 +7,7 @@ from collections.abc import Container, Iterator, Mapping, Sequence
 from itertools import compress, filterfalse, groupby
 from typing import Any
 
-from portal.core.list_annex import MARK
+from portal.core.letter.list_annex import MARK
 from portal.letters.pdf.labels import (
     format_count,
     format_utc_time,

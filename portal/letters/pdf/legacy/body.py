@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from typing import Any, Final
 
-from portal.drafting.text.markup import Span, SpanKind, parse_spans
+from portal.document.markup import Span, SpanKind, parse_spans
 from portal.letters.pdf.labels import format_western_date, get_language_name, get_part_title
 from portal.letters.pdf.labels import label as word
 from portal.letters.pdf.page_template import (

@@ -6,7 +6,7 @@ import json
 import re
 from typing import Final
 
-from portal.core.annexes import ANNEX_NAMES, AnnexKind, AnnexLetters, assign_annex_letters
+from portal.core.letter.annexes import ANNEX_NAMES, AnnexKind, AnnexLetters, assign_annex_letters
 from portal.letters.pdf.page_template import LayoutContext, build_heading
 from portal.letters.record.redaction import is_exhibit_withheld
 from portal.lib.pdf.pagination import TextBlock

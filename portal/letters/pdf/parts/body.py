@@ -8,8 +8,8 @@ from datetime import date
 from itertools import chain
 from typing import Any, Final
 
-from portal.drafting.text.blocks import split_at_coalition
-from portal.drafting.text.document import Block, BlockKind, Section
+from portal.document.blocks import split_at_coalition
+from portal.document.document import Block, BlockKind, Section
 from portal.letters.pdf.labels import get_language_name, label
 from portal.letters.pdf.page_template import (
     SIZE,

@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from dataclasses import asdict, replace
 from typing import Final
 
-from portal.drafting.text.blocks import Node, split_at_signature, split_head
-from portal.drafting.text.document import Block, BlockKind, BodyImage, Section, section_from_json
-from portal.drafting.text.inline import parse_inline
-from portal.drafting.text.markup import strip_markup
-from portal.drafting.text.numbering import number_text
+from portal.document.blocks import Node, split_at_signature, split_head
+from portal.document.document import Block, BlockKind, BodyImage, Section, section_from_json
+from portal.document.inline import parse_inline
+from portal.document.markup import strip_markup
+from portal.document.numbering import number_text
 from portal.letters.pdf.page_template import WIDTH, LayoutContext, fit_image_size
 from portal.letters.pdf.parts.conventions import format_date
 from portal.letters.pdf.parts.text import TextLayout

@@ -8,8 +8,8 @@ from dataclasses import replace
 from typing import Any, Final
 
 from portal.core.i18n.salutations import add_honorific, build_addressee_block
-from portal.core.recipient_lines import join_address_blocks, list_recipient_blocks
-from portal.drafting.text.document import SubjectStyle
+from portal.core.letter.recipient_lines import join_address_blocks, list_recipient_blocks
+from portal.document.document import SubjectStyle
 from portal.letters.pdf import page_template as template
 from portal.letters.pdf.labels import format_reiwa_date, get_part_title, label
 from portal.letters.pdf.page_template import (

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from typing import Final
 
-from portal.core.list_annex import MARK, build_list_annex_text
+from portal.core.letter.list_annex import MARK, build_list_annex_text
 from portal.letters.pdf.labels import format_count
 from portal.letters.pdf.legacy.annexes import build_totals_table, build_works_table
 from portal.letters.pdf.page_template import LayoutContext, build_paragraph, build_small_text

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from itertools import groupby
 from typing import Final
 
-from portal.core.layouts import is_short_supplement
+from portal.core.letter.layouts import is_short_supplement
 from portal.letters.pdf.labels import format_count, get_language_name
 from portal.letters.pdf.page_template import (
     INK,

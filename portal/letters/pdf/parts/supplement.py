@@ -8,8 +8,8 @@ from datetime import date
 from itertools import product
 from typing import Any, Final
 
-from portal.core.recipient_lines import list_recipient_names
-from portal.drafting.text.document import Block, BlockKind, Section
+from portal.core.letter.recipient_lines import list_recipient_names
+from portal.document.document import Block, BlockKind, Section
 from portal.letters.pdf.labels import format_count, label
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.parts.body import layout_cc

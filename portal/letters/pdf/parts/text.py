@@ -1,7 +1,7 @@
 """Lay out the text of a letter from layout 5 on: paragraphs, lists, quotations, tables and footnotes.
 
 Verification renders a letter again from its record. Once a layout is released, neither this module nor the
-parsing in `portal.drafting.text` may change what it prints; ``tests/letters/pdf/test_reproducibility.py``
+parsing in `portal.document` may change what it prints; ``tests/letters/pdf/test_reproducibility.py``
 checks.
 """
 
@@ -13,11 +13,11 @@ from dataclasses import replace
 from datetime import date
 from typing import Any, Final
 
-from portal.drafting.text import blocks
-from portal.drafting.text.document import Block, BlockKind, Section
-from portal.drafting.text.inline import Run, iter_links, parse_inline
-from portal.drafting.text.lists import format_label
-from portal.drafting.text.numbering import Numbering
+from portal.document import blocks
+from portal.document.document import Block, BlockKind, Section
+from portal.document.inline import Run, iter_links, parse_inline
+from portal.document.lists import format_label
+from portal.document.numbering import Numbering
 from portal.letters.pdf.labels import label
 from portal.letters.pdf.page_template import SIZE, build_heading, build_paragraph, build_small_text
 from portal.letters.record.dates import has_fixed_labels

@@ -18,10 +18,10 @@ from typing import Any, Final
 
 from portal.core.digest import canonical_json
 from portal.core.i18n.messages import get_localized_text
-from portal.drafting.text import document
-from portal.drafting.text.markup import SpanKind, parse_spans
-from portal.drafting.text.redline import DiffKind, DiffPiece, RedlineRow
-from portal.drafting.text.redline_pdf import (
+from portal.document import document
+from portal.document.markup import SpanKind, parse_spans
+from portal.document.redline import DiffKind, DiffPiece, RedlineRow
+from portal.document.redline_pdf import (
     FRAME,
     INK,
     PAGE,

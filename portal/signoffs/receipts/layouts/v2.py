@@ -10,11 +10,11 @@ from functools import partial
 from itertools import groupby
 from typing import Any
 
-from portal.drafting.text.blocks import group_rows
-from portal.drafting.text.document import Block, BlockKind, Document
-from portal.drafting.text.inline import Run, parse_inline
-from portal.drafting.text.lists import format_label
-from portal.drafting.text.redline import DiffKind, DiffPiece, RedlineRow
+from portal.document.blocks import group_rows
+from portal.document.document import Block, BlockKind, Document
+from portal.document.inline import Run, parse_inline
+from portal.document.lists import format_label
+from portal.document.redline import DiffKind, DiffPiece, RedlineRow
 from portal.signoffs.receipts.layouts import v1
 from portal.signoffs.receipts.layouts.v1_labels import Wording
 from portal.signoffs.receipts.layouts.v2_labels import WordingV2

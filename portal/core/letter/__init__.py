@@ -1,0 +1,1 @@
+"""Facts about a letter that its text, its pages and its PDF share."""
