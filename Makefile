@@ -32,23 +32,23 @@ $(VENV)/.run: requirements.txt | $(BIN)/python
 	$(call install,requirements.txt)
 	@touch $@ $(VENV)/.base
 
-$(VENV)/.dev: requirements-dev.txt | $(BIN)/python
-	$(call install,requirements-dev.txt)
+$(VENV)/.dev: requirements/dev.txt | $(BIN)/python
+	$(call install,requirements/dev.txt)
 	@touch $@ $(VENV)/.run $(VENV)/.base
 
 # Playwright and typst are large, so only the targets that use them add them.
-$(VENV)/.browser: requirements-browser.txt $(VENV)/.dev
-	$(call install,requirements-browser.txt)
+$(VENV)/.browser: requirements/browser.txt $(VENV)/.dev
+	$(call install,requirements/browser.txt)
 	@touch $@
 
 # The memory benchmark imports the browser tests' site.
-$(VENV)/.bench: requirements-bench.txt $(VENV)/.browser
-	$(call install,requirements-bench.txt)
+$(VENV)/.bench: requirements/bench.txt $(VENV)/.browser
+	$(call install,requirements/bench.txt)
 	@touch $@
 
 # An editable install of the checkout, which provides the rensho command.
-$(RENSHO): pyproject.toml requirements-build.txt | $(VENV)/.base
-	$(call install,requirements-build.txt)
+$(RENSHO): pyproject.toml requirements/build.txt | $(VENV)/.base
+	$(call install,requirements/build.txt)
 	@if command -v uv >/dev/null 2>&1; then uv pip install -q --python $(BIN)/python $(EDITABLE); else \
 	  $(BIN)/python -m pip install -q --disable-pip-version-check $(EDITABLE); fi
 	@touch $@
@@ -182,9 +182,9 @@ licences: $(VENV)/.dev ## generate docs/reference/licences.md from the runtime d
 	@$(BIN)/python -m tools.licences
 
 $(VENV)/.audit: BIN := $(VENV)/audit/bin
-$(VENV)/.audit: requirements-audit.txt | $(VENV)/bin/python
+$(VENV)/.audit: requirements/audit.txt | $(VENV)/bin/python
 	@$(VENV)/bin/python -m venv --without-pip $(VENV)/audit
-	$(call install,requirements-audit.txt)
+	$(call install,requirements/audit.txt)
 	@touch $@
 
 .PHONY: audit
@@ -214,11 +214,11 @@ LOCK = uv pip compile -q $(UPGRADE) --universal --python-version 3.11 --generate
 lock: ## pin the newest dependencies, or with UPGRADE= only the added ones (needs uv)
 	@$(LOCK) pyproject.toml --all-extras -o requirements.txt
 	@$(LOCK) pyproject.toml -c requirements.txt -o requirements-base.txt
-	@$(LOCK) --group build -c requirements.txt -o requirements-build.txt
-	@$(LOCK) pyproject.toml --all-extras --group dev -o requirements-dev.txt
-	@$(LOCK) --group browser -c requirements-dev.txt -o requirements-browser.txt
-	@$(LOCK) --group bench -c requirements-dev.txt -o requirements-bench.txt
-	@$(LOCK) --group audit -o requirements-audit.txt
+	@$(LOCK) --group build -c requirements.txt -o requirements/build.txt
+	@$(LOCK) pyproject.toml --all-extras --group dev -o requirements/dev.txt
+	@$(LOCK) --group browser -c requirements/dev.txt -o requirements/browser.txt
+	@$(LOCK) --group bench -c requirements/dev.txt -o requirements/bench.txt
+	@$(LOCK) --group audit -o requirements/audit.txt
 
 .PHONY: clean
 clean: ## remove generated files (the data in var/ stays)

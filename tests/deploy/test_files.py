@@ -108,7 +108,7 @@ def test_container_image_runs_unprivileged_and_includes_only_listed_files():
         "portal",
         "pyproject.toml",
         "requirements-base.txt",
-        "requirements-build.txt",
+        "requirements/build.txt",
         "requirements.txt",
         "static",
         "templates",

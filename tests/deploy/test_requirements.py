@@ -19,7 +19,7 @@ def read_pins(name: str) -> dict[str, str]:
 
 
 def test_each_lock_file_includes_the_smaller_one_at_the_same_versions():
-    base, full, dev = (read_pins(f"requirements{suffix}.txt") for suffix in ("-base", "", "-dev"))
+    base, full, dev = (read_pins(f"requirements{suffix}.txt") for suffix in ("-base", "", "/dev"))
     assert base.items() < full.items() < dev.items()
 
 
@@ -42,7 +42,7 @@ def test_make_installs_the_extras_except_for_the_demo(target, with_extras, tmp_p
         re.findall(r"--require-hashes -r ([\w.-]+)", subprocess.check_output(command, cwd=ROOT, text=True))
     )
     assert ("requirements.txt" in installed) == with_extras
-    assert installed - {"requirements.txt"} == {"requirements-base.txt", "requirements-build.txt"}
+    assert installed - {"requirements.txt"} == {"requirements-base.txt", "requirements/build.txt"}
 
 
 @pytest.mark.integration
