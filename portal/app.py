@@ -16,7 +16,7 @@ from sqlalchemy.exc import OperationalError
 from werkzeug.middleware.proxy_fix import ProxyFix
 from whitenoise import WhiteNoise
 
-from portal import cli, config, db, hooks
+from portal import cli, db, hooks
 from portal.api import routes as rest_api
 from portal.api import views as api
 from portal.audit import log
@@ -26,7 +26,8 @@ from portal.audit.log import LogInconsistentError
 from portal.audit.signed_note import NoteError
 from portal.campaigns import views as campaigns
 from portal.cli.base import refuse_to_start
-from portal.config import Settings
+from portal.config.environment import from_environment
+from portal.config.settings import Settings
 from portal.core.extras import MissingExtraError
 from portal.core.i18n.messages import msg
 from portal.core.paths import PACKAGE_DIR, STATIC_DIR, TEMPLATES_DIR
@@ -71,6 +72,7 @@ from portal.web.hooks import EXTENSION_KEY
 from portal.web.installation import INSTALLATION_KEY, LOG_SIGNER_KEY, SETTINGS_KEY, TEMP_FILES_KEY
 from portal.web.jinja.cache import TemplateCache
 from portal.web.jinja.environment import TemplateEnvironment
+from portal.web.jinja.filters import finalize
 from portal.web.kept_files import restore_files
 from portal.web.layout import NavigationItem
 from portal.web.submissions import guard as submissions
@@ -126,7 +128,7 @@ def create_app(settings: Settings | None = None) -> Flask:
     The database must have no pending migrations (``rensho init``). Exits with status 3 if the keys or the
     database cannot be used.
     """
-    settings = settings or config.from_environment()
+    settings = settings or from_environment()
     installation = _open_installation(settings)
     app = Flask(
         "portal",
@@ -221,7 +223,7 @@ def _configure(app: Flask, settings: Settings) -> None:
         TEMPLATES_AUTO_RELOAD=False,
     )
     app.jinja_options = {
-        "finalize": layout.finalize,
+        "finalize": finalize,
         "trim_blocks": True,
         "lstrip_blocks": True,
         "bytecode_cache": TemplateCache(settings),

@@ -14,7 +14,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns.member_emails import configure_link_holders
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import (
     Actor,
     FactorKind,
@@ -33,19 +33,36 @@ from portal.correspondence.visibility import is_delivered
 from portal.drafting.readiness.context import CheckResult
 from portal.drafting.wizard.service import list_missing_exhibits
 from portal.home import visibility
-from portal.identity import service as identity
-from portal.identity.login.step_up import can_confirm_by_sso
+from portal.identity.login.step_up import (
+    can_confirm_by_sso,
+    get_current_proof,
+    get_sign_in_proof,
+    get_step_up_factors,
+    perform_step_up,
+)
 from portal.identity.mfa.service import enrolled_factors
+from portal.identity.mfa.verification import SubmittedCredentials
+from portal.identity.people.service import choose_language, find_person
+from portal.identity.sessions import SessionView, load_session, token_state
+from portal.identity.sso.presets import supports_reauthentication
 from portal.letters.installation import Installation
 from portal.letters.issuance.download_links import build_download_context
 from portal.letters.preflight import service as preflight
 from portal.letters.preflight.mandates import configure_mandate_query
 from portal.letters.register.readers import configure_delivery_check
-from portal.members import service as members
+from portal.members.dto import AssociationView, SeatView
 from portal.members.invitations.answers import SsoRegistryAdapter
 from portal.members.invitations.reminders import reissue_invitation_email
 from portal.members.registry.branding import load_branding
-from portal.members.seats.service import configure_request_revocation
+from portal.members.registry.service import find_association
+from portal.members.seats.service import (
+    choose_seat,
+    configure_request_revocation,
+    list_person_seats,
+    load_seat,
+    seat_for_session,
+)
+from portal.members.setup.settings import resolve_time_zone
 from portal.notifications import delivery, mailer, outbox
 from portal.notifications.failures.resend import FailedEmail, ResendPolicy
 from portal.notifications.queue_status import get_pause
@@ -78,7 +95,7 @@ def create_hooks(installation: Installation) -> Hooks:
         find_former_passkey_host=_find_former_passkey_host,
         needs_second_factor=needs_second_factor,
         sso_registry=SsoRegistryAdapter(),
-        supports_reauthentication=identity.supports_reauthentication,
+        supports_reauthentication=supports_reauthentication,
         has_handed_over=has_handed_over,
         find_seat_names=find_seat_names,
         resume_seat=resume_seat,
@@ -105,14 +122,14 @@ def load_user(token: str) -> SignedInUser | None:
 
 
 def _find_user(session: Session, act: Actor, token: str) -> SignedInUser | None:
-    view = identity.load_session(session, token, act.at, touch=not is_polling_request())
+    view = load_session(session, token, act.at, touch=not is_polling_request())
     if view is None:
         return None
     granted = link_auth.find_role_for_url(session, act, view) if has_request_context() else None
     if granted is not None:
         return _build_requested_user(token, view, granted)
     if get_code_request_id(view.factors) is None:
-        seat, seats = members.seat_for_session(session, view.person_id, view.seat_id)
+        seat, seats = seat_for_session(session, view.person_id, view.seat_id)
     elif (
         is_mailbox_session(view.factors)
         and has_request_context()
@@ -122,7 +139,7 @@ def _find_user(session: Session, act: Actor, token: str) -> SignedInUser | None:
     else:
         return None  # Outside its requests, a code session is anonymous.
     roles = _get_roles_at_url(session, seat, view) if seat else frozenset()
-    association = None if view.is_strong else members.find_association(session, act)
+    association = None if view.is_strong else find_association(session, act)
     return SignedInUser(
         token=token,
         session_id=view.id,
@@ -147,9 +164,7 @@ def _find_user(session: Session, act: Actor, token: str) -> SignedInUser | None:
     )
 
 
-def _get_roles_at_url(
-    session: Session, seat: members.SeatView, view: identity.SessionView
-) -> frozenset[Role]:
+def _get_roles_at_url(session: Session, seat: SeatView, view: SessionView) -> frozenset[Role]:
     """Return the seat's roles, without those that a former member or a replaced signer has lost here."""
     endpoint, arguments = (request.endpoint, request.view_args) if has_request_context() else (None, None)
     if seat.has_left and not scope.is_open_after_leaving(endpoint or ""):
@@ -162,7 +177,7 @@ def _get_roles_at_url(
     return get_case_roles(session, seat, campaign_id) if campaign_id else seat.roles
 
 
-def _build_requested_user(token: str, view: identity.SessionView, granted: GrantedRole) -> SignedInUser:
+def _build_requested_user(token: str, view: SessionView, granted: GrantedRole) -> SignedInUser:
     """Return the user with the role of a signature request and none of their seats."""
     return SignedInUser(
         token=token,
@@ -185,11 +200,11 @@ def _build_requested_user(token: str, view: identity.SessionView, granted: Grant
     )
 
 
-def _get_association() -> members.AssociationView | None:
+def _get_association() -> AssociationView | None:
     """Return the association's details, which are read once per request."""
     if "association" not in g:
-        g.association = db.read(members.find_association, system_actor(datetime.now(UTC)))
-    return cast("members.AssociationView | None", g.association)
+        g.association = db.read(find_association, system_actor(datetime.now(UTC)))
+    return cast("AssociationView | None", g.association)
 
 
 def get_association_context() -> dict[str, Any]:
@@ -216,12 +231,12 @@ def get_default_calendar() -> str:
 
 def get_default_time_zone(settings: Settings) -> str:
     """Return the association's time zone, which applies when the user has not chosen one."""
-    return members.resolve_time_zone(_get_association(), settings)
+    return resolve_time_zone(_get_association(), settings)
 
 
 def save_language(act: Actor, language: str) -> None:
     """Save the signed-in user's language, which also applies to their email."""
-    db.run(identity.choose_language, act, language=language)
+    db.run(choose_language, act, language=language)
 
 
 def verify_step_up(
@@ -246,9 +261,7 @@ def verify_step_up(
         )
         code_sessions.replace_token(token, renewed.token)
         return StepUpProof(permission, about, factor.at, (factor,)), renewed.token
-    proof, renewed = identity.perform_step_up(
-        token, permission, about, identity.SubmittedCredentials(**given), act
-    )
+    proof, renewed = perform_step_up(token, permission, about, SubmittedCredentials(**given), act)
     return proof, renewed.token
 
 
@@ -256,9 +269,9 @@ def find_recent_step_up(token: str, permission: Permission, about: str, act: Act
     """Return the unexpired step-up proof for exactly this action or, at Standard, of a recent sign-in."""
 
     def find(session: Session, act: Actor) -> StepUpProof | None:
-        proof = identity.get_current_proof(session, act, token=token, permission=permission, about=about)
+        proof = get_current_proof(session, act, token=token, permission=permission, about=about)
         if proof is None and _is_standard_page(session):
-            return identity.get_sign_in_proof(session, act, token=token, permission=permission, about=about)
+            return get_sign_in_proof(session, act, token=token, permission=permission, about=about)
         return proof
 
     return db.read(find, act)
@@ -266,7 +279,7 @@ def find_recent_step_up(token: str, permission: Permission, about: str, act: Act
 
 def list_step_up_factors(token: str, permission: Permission, act: Actor) -> frozenset[FactorKind]:
     """Return the factors that the session's user can use for step-up authentication."""
-    kinds = db.read(identity.get_step_up_factors, act, token=token, permission=permission)
+    kinds = db.read(get_step_up_factors, act, token=token, permission=permission)
     if can_confirm_by_sso(act, permission) and db.fetch(_is_standard_page):
         return kinds | {FactorKind.oidc}
     return kinds
@@ -284,8 +297,8 @@ def needs_second_factor(person_id: str) -> bool:
     """Return True if a role of any of the user's seats, or the association, requires a second factor."""
 
     def find(session: Session, act: Actor) -> bool:
-        seats = members.list_person_seats(session, person_id)
-        association = members.find_association(session, act)
+        seats = list_person_seats(session, person_id)
+        association = find_association(session, act)
         if association is not None and association.second_factor_for_all and seats:
             return True
         return any(TWO_FACTOR_ROLES & (seat.roles | seat.granted) for seat in seats)
@@ -299,7 +312,7 @@ def find_seat_names(seat_id: str, person_id: str) -> tuple[bool, Mapping[str, st
     The names are None for one of the association's own seats, and for a seat that is not the user's.
     """
     try:
-        seat = db.fetch(members.load_seat, seat_id)
+        seat = db.fetch(load_seat, seat_id)
     except NotFound:
         return False, None
     return (True, seat.member_names) if seat.person_id == person_id else (False, None)
@@ -316,14 +329,14 @@ def resume_seat(act: Actor, session_id: str, seat_id: str) -> str | None:
     Return the session's new token, or None if the seat does not belong to the user (any longer).
     """
     with suppress(NotFound, Forbidden):
-        return db.run(members.choose_seat, act, session_id=session_id, seat_id=seat_id).token
+        return db.run(choose_seat, act, session_id=session_id, seat_id=seat_id).token
     return None
 
 
 def get_token_state(token: str) -> str:
     """Return the state of a session token: ``live``, ``superseded`` by a newer one, or ``dead``."""
     db.refresh_snapshot()  # Another tab may have replaced the token while this page was being rendered.
-    return db.read(identity.token_state, system_actor(datetime.now(UTC)), token=token).value
+    return db.read(token_state, system_actor(datetime.now(UTC)), token=token).value
 
 
 def can_see(act: Actor, parts: Mapping[str, Any]) -> bool:
@@ -334,7 +347,7 @@ def can_see(act: Actor, parts: Mapping[str, Any]) -> bool:
 def is_email_relevant(session: Session, act: Actor, email: FailedEmail) -> bool:
     """Return False if a failed email is for a user who has lost access since, or its round has closed."""
     with suppress(NotFound):
-        seat = members.load_seat(session, email.key[-32:])  # The key of an email to a seat ends with its id.
+        seat = load_seat(session, email.key[-32:])  # The key of an email to a seat ends with its id.
         if seat.ended_at is not None or seat.rests:
             return False
     return failed_emails.is_round_email_relevant(session, act, email)
@@ -413,10 +426,10 @@ def _get_recipient_preferences(settings: Settings, email: str) -> mailer.Recipie
     """Return the recipient's time zone and calendar. Both default to the association's."""
 
     def find(session: Session, act: Actor) -> mailer.RecipientPreferences:
-        person = identity.find_person(session, email)
-        association = members.find_association(session, act)
+        person = find_person(session, email)
+        association = find_association(session, act)
         calendar = (person and person.calendar) or (association and association.calendar)
-        zone = (person and person.timezone) or members.resolve_time_zone(association, settings)
+        zone = (person and person.timezone) or resolve_time_zone(association, settings)
         return mailer.RecipientPreferences(zone=zone, era=calendar == "era")
 
     return db.read(find, system_actor(datetime.now(UTC)))

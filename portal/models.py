@@ -15,7 +15,7 @@ _PACKAGES: Final = (
     "letters",
     "members",
     "notifications",
-    "ops.status",
+    "ops.system",
     "ops.settings",
     "sending",
     "signoffs",

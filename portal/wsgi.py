@@ -12,7 +12,7 @@ with pause_gc():  # Garbage collection slows start-up and finds nothing to free.
     from portal import db
     from portal.app import create_app
     from portal.cli.base import print_error
-    from portal.config import from_environment
+    from portal.config.environment import from_environment
     from portal.config.unknown import warn_about_unknown_settings
     from portal.ops.backup.rollback import undo_interrupted_restore
     from portal.ops.monitoring import log_format, views

@@ -22,7 +22,7 @@ from hypothesis import HealthCheck, settings
 from xdist.scheduler import LoadFileScheduling
 
 from portal import db, hooks
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.actor import Actor, StepUpProof
 from portal.core.ids import new_id
 from portal.core.permissions import Role

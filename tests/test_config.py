@@ -4,7 +4,8 @@ import os
 
 import pytest
 
-from portal.config import InvalidSettingError, from_environment
+from portal.config.environment import from_environment
+from portal.config.variables import InvalidSettingError
 from portal.identity.mfa.passkeys import build_relying_party
 
 

@@ -3,7 +3,7 @@
 import re
 
 from portal.api.openapi import build_openapi_document
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tools.surface.application import compare_application, describe_application
 from tools.surface.snapshot import SNAPSHOT, load_snapshot
 

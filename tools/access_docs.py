@@ -14,7 +14,7 @@ from flask import Flask
 
 from portal.api.v1 import OPERATIONS
 from portal.app import create_app
-from portal.config import ROOT, Settings
+from portal.config.settings import ROOT, Settings
 from portal.core.permissions import POLICY, Permission, Role
 from portal.help.permission_labels import (
     FEATURE_LABELS,

@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Final
 from xml.etree import ElementTree as ET
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tools.datasets import TEST_DATA
 
 STATEMENTS: Final = ROOT / "docs" / "asvs.toml"

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from PIL import Image
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.i18n.messages import msg
 from tests.journeys.people import Person
 

@@ -11,7 +11,7 @@ import sys
 from importlib.metadata import PackageMetadata, metadata
 from typing import Final
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 
 TABLE: Final = ROOT / "docs" / "reference" / "licences.md"
 ACCEPTED: Final = frozenset(

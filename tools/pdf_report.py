@@ -21,7 +21,7 @@ from PIL import Image, ImageChops
 
 from portal import db
 from portal.audit import log
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.actor import system_actor
 from portal.core.errors import ValidationError
 from portal.drafting.imports.reader import import_file

@@ -11,7 +11,7 @@ from typing import Final
 
 import grimp
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 
 _SHIPPED_FOLDERS: Final = ("portal", "templates", "static", "migrations", "docs")
 """The tests are not searched, because their credentials give access to nothing."""

@@ -22,7 +22,7 @@ from babel.messages.extract import DEFAULT_KEYWORDS, extract_from_dir
 from babel.messages.frontend import parse_mapping_cfg
 from babel.messages.pofile import read_po, write_po
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 
 FOLDER = ROOT / "portal" / "translations"
 KEYWORDS = {**DEFAULT_KEYWORDS, "_l": None, "msg": (1,), "msg_plural": (1, 2), "ReceiptPhrase": (1,)}

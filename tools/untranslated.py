@@ -15,7 +15,7 @@ from typing import Final
 
 from jinja2 import Environment, nodes
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core import errors
 from portal.web.responses import flash_and_redirect
 

@@ -10,7 +10,9 @@ def upgrade() -> None:
     if op.get_bind().dialect.supports_comments:
         op.alter_column("letter_proposal", "change", comment="portal.document.edits.TextChange")
         op.alter_column(
-            "works_column", "name", comment="normalized by portal.table_imports.tables.headings.normalize_header"
+            "works_column",
+            "name",
+            comment="normalized by portal.table_imports.tables.headings.normalize_header",
         )
 
 

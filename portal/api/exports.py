@@ -25,7 +25,8 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.letters.installation import Installation
 from portal.tasks import service as tasks
-from portal.tasks.service import NextLink, TaskFile, TaskHandler, TaskProgress, TaskResult, TaskStep
+from portal.tasks.dto import NextLink, TaskFile, TaskStep
+from portal.tasks.runner import TaskHandler, TaskProgress, TaskResult
 
 
 @dataclass(frozen=True)

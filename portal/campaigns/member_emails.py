@@ -16,8 +16,8 @@ from portal.campaigns.choices import load_choices
 from portal.core.actor import Actor
 from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, LinkRecipient, email_company
+from portal.members.dto import SeatView
 
 
 @dataclass(frozen=True)
@@ -72,7 +72,7 @@ def list_link_holders(
 def notify_people(
     session: Session,
     act: Actor,
-    people: Iterable[members.SeatView | LinkHolder],
+    people: Iterable[SeatView | LinkHolder],
     *,
     template: str,
     about: str,
@@ -82,9 +82,9 @@ def notify_people(
 
     A link holder gets a new personal link, which the template shows with ``letter_button``.
     """
-    unique: dict[tuple[str | None, str], members.SeatView | LinkHolder] = {}
+    unique: dict[tuple[str | None, str], SeatView | LinkHolder] = {}
     for person in people:
-        if isinstance(person, members.SeatView) and person.awaits_removal:
+        if isinstance(person, SeatView) and person.awaits_removal:
             continue  # They are emailed only through a request that they still hold.
         unique.setdefault((person.member_id, address_key(person.email)), person)
     emails = (CompanyEmail(f"{template}:{about}:{person.id}", person, context) for person in unique.values())

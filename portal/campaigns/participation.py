@@ -25,8 +25,9 @@ from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
-from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
+from portal.members.registry.service import load_members
+from portal.members.seats.service import get_active_seats_by_member
 
 
 @dataclass(frozen=True)
@@ -60,7 +61,7 @@ def invite_members(
         session.scalars(sa.select(Participation.member_id).where(Participation.campaign_id == campaign_id))
     )
     new_ids = [member_id for member_id in dict.fromkeys(member_ids) if member_id not in invited_ids]
-    entries = members.load_members(session, new_ids)
+    entries = load_members(session, new_ids)
     if len(entries) < len(new_ids):
         raise NotFound
     if former := next((member for member in entries.values() if member.left_at), None):
@@ -91,7 +92,7 @@ def _email_invitations(
         "campaign_id": campaign.id,
         "collects_works": campaign.collects_works,
     }
-    seats = chain.from_iterable(members.get_active_seats_by_member(session, member_ids, *Role).values())
+    seats = chain.from_iterable(get_active_seats_by_member(session, member_ids, *Role).values())
     emails = (CompanyEmail(f"campaigns/invited:{campaign.id}:{seat.id}", seat, context) for seat in seats)
     email_company(session, act, "campaigns/invited", emails)
 

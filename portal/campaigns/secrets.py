@@ -23,9 +23,9 @@ from portal.campaigns.models import Campaign, Participation
 from portal.campaigns.signing_rounds import list_public_exhibits, select_signed_lists
 from portal.lib.mentions import Mention, Term, TermIndex
 from portal.lib.title_keys import fold
-from portal.members import service as members
 from portal.members.aliases import map_aliases
 from portal.members.member_merge import list_company_ids, map_merged_ids
+from portal.members.registry.service import find_association, roll_members
 
 
 def find_secrets(
@@ -117,13 +117,13 @@ def list_terms(
         for key, choice in choices.items()
     }
     aliases = map_aliases(session)
-    association = members.find_association(session, None)
+    association = find_association(session, None)
     recipient = campaign.addressee["names"]
     secret: list[Term] = []
     public = [
         Term(name) for name in (*recipient.values(), *(association.names.values() if association else ()))
     ]
-    for member in members.roll_members(session, sorted(is_named)):
+    for member in roll_members(session, sorted(is_named)):
         names = {*member.names.values(), member.legal_name, *aliases.get(member.member_id, ())} - {""}
         terms = public if is_named[member.member_id] else secret
         terms += [Term(name, owner_ids=frozenset({member.member_id})) for name in sorted(names)]

@@ -15,7 +15,6 @@ from portal.audit import log
 from portal.campaigns.annex_changes import record_annex_change
 from portal.campaigns.letter_options import (
     LetterOptions,
-    SignatoryStyle,
     load_letter_options,
     parse_letter_options,
 )
@@ -26,24 +25,7 @@ from portal.campaigns.models import (
     Stage,
     StageMove,
 )
-from portal.campaigns.participation import (
-    Participant,
-    answer_invitation,
-    count_participants,
-    end_participation,
-    ensure_joined,
-    get_joined_campaign_ids,
-    get_participant,
-    has_joined,
-    invite_members,
-    joined_condition,
-    list_participants,
-    may_answer_invitation,
-    require_joined,
-    select_participants,
-)
 from portal.campaigns.recipients import (
-    get_recipient_lists,
     is_name_missing,
     is_same_or_respelled,
     list_addressee_errors,
@@ -53,7 +35,7 @@ from portal.campaigns.recipients import (
 )
 from portal.campaigns.sharing import require_shareable
 from portal.campaigns.signing_rounds import has_live_round
-from portal.campaigns.works_setting import NO_WORKS_MESSAGE, check_setting_can_change, require_collects_works
+from portal.campaigns.works_setting import check_setting_can_change
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.assurance import Assurance
@@ -66,47 +48,7 @@ from portal.core.letter.statements import is_statement
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.members.names import OrderRule
-from portal.members.service import get_association
-
-__all__ = [
-    "NO_WORKS_MESSAGE",
-    "STAGE_LABELS",
-    "CampaignView",
-    "LetterOptions",
-    "Participant",
-    "SignatoryStyle",
-    "Stage",
-    "answer_invitation",
-    "count_participants",
-    "create_campaign",
-    "end_participation",
-    "ensure_joined",
-    "get_campaign",
-    "get_campaign_assurance",
-    "get_joined_campaign_ids",
-    "get_participant",
-    "get_recipient_lists",
-    "has_joined",
-    "invite_members",
-    "is_strict",
-    "joined_condition",
-    "list_campaigns",
-    "list_participants",
-    "list_recipient_errors",
-    "list_stage_history",
-    "load_campaign",
-    "lock_campaign",
-    "may_answer_invitation",
-    "move_stage",
-    "parse_letter_options",
-    "record_letter_issued",
-    "require_collects_works",
-    "require_joined",
-    "search_campaigns",
-    "select_participants",
-    "set_letter_options",
-    "update_campaign",
-]
+from portal.members.registry.service import get_association
 
 Text = Mapping[str, str]
 

@@ -24,7 +24,7 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.jobs.queue import enqueue_job
 from portal.lib.mentions import Mention, TermIndex
-from portal.members.service import roll_members
+from portal.members.registry.service import roll_members
 
 PUBLIC: Final = "\0public"
 """The scope of a passage that staff kept for everyone outside the association."""

@@ -22,6 +22,13 @@ from portal.campaigns.forms import (
     format_addressee,
 )
 from portal.campaigns.models import STAGE_TRANSITIONS, ParticipationState, Stage
+from portal.campaigns.participation import (
+    answer_invitation,
+    get_participant,
+    invite_members,
+    list_participants,
+    may_answer_invitation,
+)
 from portal.campaigns.recipients import describe_removed_details
 from portal.campaigns.service import STAGE_LABELS
 from portal.campaigns.sharing import is_hidden, is_withheld
@@ -31,7 +38,7 @@ from portal.core.i18n.default_reasons import translate_default_reason
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.members import names as member_names
-from portal.members import service as members
+from portal.members.registry.service import list_members
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.responses import flash_and_redirect, flash_message
@@ -134,9 +141,9 @@ def show(campaign_id: str) -> ResponseReturnValue:
     return render_template(
         "campaigns/show.html",
         campaign=campaign,
-        own=db.fetch(service.get_participant, campaign_id, act.member_id),
+        own=db.fetch(get_participant, campaign_id, act.member_id),
         is_dropped=db.fetch(was_dropped, campaign_id, act.member_id),
-        may_answer=service.may_answer_invitation(act),
+        may_answer=may_answer_invitation(act),
         form=InvitationResponseForm(),
         leave_form=LeaveForm(),
         stages=STAGE_LABELS,
@@ -181,8 +188,8 @@ def invite(campaign_id: str) -> ResponseReturnValue:
     """Invite members to this campaign."""
     act = current_actor()
     campaign = db.read(service.get_campaign, act, campaign_id)
-    invited_ids = {participant.member_id for participant in db.fetch(service.list_participants, campaign_id)}
-    candidates = [member for member in db.read(members.list_members, act) if member.id not in invited_ids]
+    invited_ids = {participant.member_id for participant in db.fetch(list_participants, campaign_id)}
+    candidates = [member for member in db.read(list_members, act) if member.id not in invited_ids]
     form = InviteForm()
     form.members.choices = [
         (member.id, " · ".join(dict.fromkeys(member.names.values()))) for member in candidates
@@ -190,7 +197,7 @@ def invite(campaign_id: str) -> ResponseReturnValue:
     if request.method == "GET":
         form.members.data = [member.id for member in candidates]
     if form.validate_on_submit():
-        count = db.run(service.invite_members, act, campaign_id=campaign_id, member_ids=form.members.data)
+        count = db.run(invite_members, act, campaign_id=campaign_id, member_ids=form.members.data)
         message = msg_plural(
             "%(n)s member invited to take part.", "%(n)s members invited to take part.", count
         )
@@ -207,7 +214,7 @@ def answer(campaign_id: str) -> ResponseReturnValue:
     if not form.validate():
         raise ValidationError([], msg("The reason must be 2,000 characters or fewer."))
     db.run(
-        service.answer_invitation,
+        answer_invitation,
         act,
         campaign_id=campaign_id,
         member_id=act.member_id or "",

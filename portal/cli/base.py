@@ -18,7 +18,7 @@ from portal.core.errors import PortalError, ValidationError
 from portal.core.i18n.messages import SOURCE_LANGUAGE, LazyMessage, match_language, msg
 
 if TYPE_CHECKING:
-    from portal.config import Settings
+    from portal.config.settings import Settings
     from portal.core.actor import Actor
     from portal.letters.installation import Installation
 

@@ -81,7 +81,7 @@ def change_secret() -> None:
 
     Stop the portal first. The old secret stays valid until its file is removed.
     """
-    from portal.config import PREVIOUS_SECRET_FILE
+    from portal.config.environment import PREVIOUS_SECRET_FILE
 
     folder = get_settings().keys_dir
     current_path, previous_path = folder / "secret", folder / PREVIOUS_SECRET_FILE

@@ -28,9 +28,9 @@ def sessions() -> None:
 @click.argument("email")
 def sessions_end(email: str) -> None:
     """Sign the user EMAIL out everywhere."""
-    from portal.members import service as members
+    from portal.members.accounts import revoke_person_sessions
 
-    count = _run_for_person(email, members.revoke_person_sessions)
+    count = _run_for_person(email, revoke_person_sessions)
     print_message(msg_plural("Ended %(n)s session.", "Ended %(n)s sessions.", count))
 
 
@@ -71,11 +71,12 @@ def person_disable(email: str) -> None:
     Its sessions end at once, its roles are suspended, and it cannot sign in.
     """
     from portal import db
-    from portal.members import service as members
+    from portal.members.accounts import disable_person
+    from portal.members.registry.service import find_association
 
-    _run_for_person(email, members.disable_person)
+    _run_for_person(email, disable_person)
     print_message(msg("Account disabled: %(email)s", email=email))
-    association = db.fetch(members.find_association, None)
+    association = db.fetch(find_association, None)
     if association and association.contact.lower() == email.strip().lower():
         print_message(
             msg(
@@ -90,9 +91,9 @@ def person_disable(email: str) -> None:
 @click.argument("email")
 def person_enable(email: str) -> None:
     """Enable the account EMAIL again."""
-    from portal.members import service as members
+    from portal.members.accounts import enable_person
 
-    _run_for_person(email, members.enable_person)
+    _run_for_person(email, enable_person)
     print_message(msg("Account enabled: %(email)s", email=email))
 
 
@@ -103,21 +104,21 @@ def person_forget_factors(email: str) -> None:
 
     The user sets it up again at the next sign-in.
     """
-    from portal.members import service as members
+    from portal.members.accounts import reset_person_factors
 
-    _run_for_person(email, members.reset_person_factors)
+    _run_for_person(email, reset_person_factors)
     print_message(msg("Two-step verification reset for %(email)s.", email=email))
 
 
 def _run_for_person(email: str, use_case: Callable[..., Any]) -> Any:
     """Run *use_case* as the system on the user with this email address; exit if it is rejected."""
     from portal import db
-    from portal.identity import service as identity
+    from portal.identity.people.service import find_person
 
     require_database()
     act = get_command_actor()
     with exit_on_error():
-        user = db.fetch(identity.find_person, email)
+        user = db.fetch(find_person, email)
         if user is None:
             raise NotFound(msg("No account found for %(email)s.", email=email))
         return db.run(use_case, act, person_id=user.id)

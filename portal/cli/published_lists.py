@@ -51,6 +51,7 @@ def check_list(
     """
     from portal import db
     from portal.campaigns import service as campaigns
+    from portal.campaigns.works_setting import NO_WORKS_MESSAGE
     from portal.works.published_lists import service, tasks
     from portal.works.published_lists.files import check_sizes
 
@@ -62,7 +63,7 @@ def check_list(
         except NotFound as error:
             raise NotFound(msg("No campaign has the ID “%(id)s”.", id=campaign)) from error
         if not view.collects_works:
-            raise Conflict(campaigns.NO_WORKS_MESSAGE)
+            raise Conflict(NO_WORKS_MESSAGE)
         name, source = _clean_text("--name", name, 200), _clean_text("--source", source, 500)
         if not 1990 <= date.year <= 2100:
             raise PortalError(msg("Enter a date between 1990 and 2100."))

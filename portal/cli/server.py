@@ -42,7 +42,7 @@ from portal.core.i18n.messages import msg
 if TYPE_CHECKING:
     from multiprocessing.process import BaseProcess
 
-    from portal.config import Settings
+    from portal.config.settings import Settings
     from portal.ops.backup.handover import Upload
 
 _Work = Callable[[], None]
@@ -123,7 +123,7 @@ def _require_loopback(host: str) -> None:
 
 def _choose_port(settings: Settings, host: str | None) -> int:
     """Return the base URL's port, or ``PORT`` if it has none or ``--host`` puts a proxy on that port."""
-    from portal.config import InvalidSettingError
+    from portal.config.variables import InvalidSettingError
 
     if (not host or settings.is_local_without_proxy) and (port := urlsplit(settings.base_url).port):
         return port
@@ -353,7 +353,7 @@ def _start_web(settings: Settings, listeners: list[socket.socket], workers: int)
     import multiprocessing
 
     from portal import db
-    from portal.config import ROOT
+    from portal.config.settings import ROOT
 
     args = [
         *("--chdir", str(ROOT), "--log-level", "warning"),

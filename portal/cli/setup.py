@@ -25,7 +25,7 @@ def init_(admin: str | None, name: str) -> None:
     """
     from portal import db
     from portal.correspondence.text_upgrade import record_hidden_texts
-    from portal.members import service as members
+    from portal.members.invitations.service import create_first_administrator
 
     print_storage_locations()
     if db.is_schema_behind(db.get_database()):
@@ -40,7 +40,7 @@ def init_(admin: str | None, name: str) -> None:
             print_message(notice)
         return
     with exit_on_error():
-        token = db.run(members.create_first_administrator, get_command_actor(), email=admin, name=name)
+        token = db.run(create_first_administrator, get_command_actor(), email=admin, name=name)
     url = f"{get_settings().base_url}/invitation/{token}"
     print_message(msg("Set the password for %(email)s at %(address)s", email=admin, address=url))
 
@@ -49,9 +49,9 @@ def create_setup_notice() -> LazyMessage | None:
     """Create a setup link and return the line that announces it, or None if the installation is set up."""
     from portal import db
     from portal.identity.login.setup_link import SETUP_LINK_HOURS
-    from portal.members import service as members
+    from portal.members.setup.first_run import create_setup_link
 
-    token = db.run(members.create_setup_link, get_command_actor())
+    token = db.run(create_setup_link, get_command_actor())
     if token is None:
         return None
     url = f"{get_settings().base_url}/setup/{token}"

@@ -24,7 +24,8 @@ if TYPE_CHECKING:
     from sqlalchemy.orm import Session
 
     from portal.core.actor import Actor
-    from portal.identity import service as identity
+    from portal.identity.sso.presets import ProviderPreset
+    from portal.identity.sso.providers import ProviderView, SsoConfig
 
 
 @group.group("oidc")
@@ -32,10 +33,10 @@ def oidc() -> None:
     """Manage single sign-on providers."""
 
 
-def _get_oidc_setup() -> identity.SsoConfig:
-    from portal.identity import service as identity
+def _get_oidc_setup() -> SsoConfig:
+    from portal.identity.sso.providers import build_sso_config
 
-    return identity.build_sso_config(get_settings())
+    return build_sso_config(get_settings())
 
 
 @oidc.command("list")
@@ -45,14 +46,14 @@ def list_() -> None:
     The columns are ID, state, member code, issuer and email domains.
     """
     from portal import db
-    from portal.identity import service as identity
-    from portal.members import service as members
+    from portal.identity.sso.providers import list_all_providers
+    from portal.members.registry.service import list_members
 
     require_database()
 
-    def load_providers(session: Session, act: Actor) -> list[tuple[identity.ProviderView, str]]:
-        views = identity.list_all_providers(session, act)
-        slugs = {member.id: member.slug or member.id for member in members.list_members(session, act)}
+    def load_providers(session: Session, act: Actor) -> list[tuple[ProviderView, str]]:
+        views = list_all_providers(session, act)
+        slugs = {member.id: member.slug or member.id for member in list_members(session, act)}
         return [(provider, slugs.get(provider.member_id or "", "-")) for provider in views]
 
     for provider, slug in db.read(load_providers, get_command_actor()):
@@ -60,7 +61,7 @@ def list_() -> None:
         click.echo(f"{provider.id}  {state}  {slug}  {provider.issuer}  {' '.join(provider.domains)}")
 
 
-def _print_setup_steps(preset: identity.ProviderPreset) -> None:
+def _print_setup_steps(preset: ProviderPreset) -> None:
     click.echo(f"{preset.name}  {preset.issuer_example}")
     for number, step in enumerate(preset.steps, 1):
         click.echo(f"  {number}. ", nl=False)
@@ -73,9 +74,9 @@ def presets() -> None:
 
     They are recognised automatically when you add one.
     """
-    from portal.identity import service as identity
+    from portal.identity.sso.presets import PRESETS
 
-    for preset in identity.PRESETS:
+    for preset in PRESETS:
         _print_setup_steps(preset)
 
 
@@ -100,17 +101,17 @@ def add(*, slug: str | None, hours: int, no_auth_time: bool, **fields: Any) -> N
     A member's users can then sign in with their company accounts.
     """
     from portal import db
-    from portal.identity import service as identity
-    from portal.members import service as members
+    from portal.identity.sso import providers
+    from portal.members.registry.service import find_by_slug
 
     require_database()
     max_age = None if no_auth_time else timedelta(hours=hours)
 
-    def add_provider(session: Session, act: Actor) -> identity.ProviderView:
-        ids = members.find_by_slug(session, {slug}) if slug else {}
+    def add_provider(session: Session, act: Actor) -> ProviderView:
+        ids = find_by_slug(session, {slug}) if slug else {}
         if slug and slug not in ids:
             raise PortalError(msg("No member has the code “%(code)s”.", code=slug))
-        return identity.add_provider(
+        return providers.add_provider(
             session,
             act,
             member_id=ids[slug] if slug else None,
@@ -139,13 +140,11 @@ def test(provider_id: str) -> None:
 
     The exit status is 1 if a check fails. The output also lists what only a real sign-in can confirm.
     """
-    from portal.identity import service as identity
+    from portal.identity.sso.diagnostics import probe_provider
 
     require_database()
     with exit_on_error():
-        result = identity.probe_provider(
-            get_command_actor(), provider_id=provider_id, setup=_get_oidc_setup()
-        )
+        result = probe_provider(get_command_actor(), provider_id=provider_id, setup=_get_oidc_setup())
     for problem in result.problems:
         print_error(problem)
     if not result.problems:
@@ -169,11 +168,11 @@ def disable(provider_id: str) -> None:
     Sessions that were started with it end, and its users are notified.
     """
     from portal import db
-    from portal.identity import service as identity
+    from portal.identity.sso.providers import disable_provider
 
     require_database()
     with exit_on_error():
-        db.run(identity.disable_provider, get_command_actor(), provider_id=provider_id)
+        db.run(disable_provider, get_command_actor(), provider_id=provider_id)
     print_message(
         msg("Identity provider disabled. Its users have been signed out and will be notified by email.")
     )

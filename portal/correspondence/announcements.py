@@ -10,7 +10,8 @@ from sqlalchemy.orm import Session
 
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.config import Settings
+from portal.campaigns.models import Stage
+from portal.config.settings import Settings
 from portal.core.actor import Actor
 from portal.core.digest import hash_token
 from portal.core.ids import new_id
@@ -70,7 +71,7 @@ def announce_overdue(session: Session, act: Actor, *, campaign_id: str, settings
 
 
 def _list_overdue(session: Session, act: Actor, campaign_id: str, settings: Settings) -> list[DemandStatus]:
-    if campaigns.load_campaign(session, campaign_id).stage == campaigns.Stage.settlement:
+    if campaigns.load_campaign(session, campaign_id).stage == Stage.settlement:
         return []
     today = act.at.astimezone(ZoneInfo(get_time_zone(session, settings))).date()
     return [

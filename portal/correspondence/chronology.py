@@ -23,12 +23,13 @@ from portal.core.i18n.messages import LazyMessage, msg, multilingual_message
 from portal.correspondence import service, signatory_email
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import Attachment, CorrespondenceView, IssueCorrespondence
+from portal.correspondence.inquiries import get_inquiry_exhibits
 from portal.correspondence.labels import ASSESSMENT_LABELS, CHANNEL_LABELS, FAILURE_REASONS
 from portal.correspondence.models import CaseNote, NegotiationMandate
 from portal.letters.dto import IssueView
 from portal.letters.register.queries import get_name_removals, list_notices
 from portal.letters.register.withdrawals import list_withdrawal_details
-from portal.members import service as members
+from portal.members.registry.service import roll_members
 
 
 @dataclass(frozen=True)
@@ -204,10 +205,10 @@ def _iter_deadlines(view: CorrespondenceView, zone: ZoneInfo, today: date) -> It
 
 
 def _iter_enquiries(session: Session, act: Actor, view: CorrespondenceView) -> Iterator[CaseEvent]:
-    companies = members.roll_members(session, [inquiry.member_id for inquiry in view.inquiries])
+    companies = roll_members(session, [inquiry.member_id for inquiry in view.inquiries])
     for inquiry, company in zip(view.inquiries, companies, strict=True):
         name = multilingual_message(company.names)
-        exhibits = tuple(service.get_inquiry_exhibits(session, act, inquiry_id=inquiry.id).values())
+        exhibits = tuple(get_inquiry_exhibits(session, act, inquiry_id=inquiry.id).values())
         steps = (
             (inquiry.raised_at, msg("Enquiry submitted"), (name, inquiry.text, inquiry.url), exhibits),
             (inquiry.forwarded_at, msg("Enquiry forwarded"), (name,), ()),
@@ -228,7 +229,7 @@ def _iter_staff_events(session: Session, act: Actor, view: CorrespondenceView) -
                 gone.at, "withdrawal", message, (multilingual_message(gone.names), gone.reason), issue=issue
             )
         removals = get_name_removals(list_notices(session, issue.id), "public")
-        for company in members.roll_members(session, list(removals)) if removals else ():
+        for company in roll_members(session, list(removals)) if removals else ():
             message = msg("Name removed from the public page of %(reference)s", reference=issue.reference)
             at, name = removals[company.member_id], multilingual_message(company.names)
             yield CaseEvent(at, "name_removed", message, (name,), issue=issue)
@@ -237,7 +238,7 @@ def _iter_staff_events(session: Session, act: Actor, view: CorrespondenceView) -
         .filter_by(campaign_id=view.campaign_id)
         .order_by(NegotiationMandate.number)
     ).all()
-    companies = members.roll_members(session, [mandate.member_id for mandate in mandates])
+    companies = roll_members(session, [mandate.member_id for mandate in mandates])
     for mandate, company in zip(mandates, companies, strict=True):
         message = (
             msg("Mandate to negotiate granted") if mandate.given else msg("Mandate to negotiate revoked")

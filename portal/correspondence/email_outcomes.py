@@ -17,7 +17,7 @@ from portal.core.state_machine import transition
 from portal.correspondence.models import DELIVERY_TRANSITIONS, Delivery, DeliveryState
 from portal.correspondence.service import log_delivery
 from portal.letters import service as letters
-from portal.members import service as members
+from portal.members.seats.service import list_active_seats
 from portal.notifications import outbox
 from portal.notifications.email_states import select_messages
 
@@ -90,7 +90,7 @@ def _notify_staff(session: Session, act: Actor, row: Delivery) -> None:
     bounce = "" if row.failed_at else f":{len((row.note or '').splitlines())}"  # Each adds a line.
     # The copies of a letter share an unknown outcome, so one email reports it.
     cause = f"{row.issue_id}:{row.prepared_at.timestamp()}" if row.is_outcome_unknown else row.message_key
-    for seat in members.list_active_seats(session, None):
+    for seat in list_active_seats(session, None):
         outbox.enqueue_message(
             session,
             act,

@@ -13,7 +13,8 @@ from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import POLICY, Permission, Role
 from portal.jobs import queue
-from portal.members import service as members
+from portal.members.registry.service import load_member
+from portal.members.seats.service import list_active_seats
 from portal.signoffs.emails import list_recipients, notify_company
 from portal.signoffs.rounds.queries import build_round_view, list_roll_member_ids, list_round_rows
 
@@ -29,7 +30,7 @@ def announce_replies(session: Session, act: Actor, campaign_id: str, response_id
 def notify_inquiry_raised(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, inquiry_id: str
 ) -> None:
-    context = {"company": dict(members.load_member(session, member_id).names), "inquiry_id": inquiry_id}
+    context = {"company": dict(load_member(session, member_id).names), "inquiry_id": inquiry_id}
     notify_case_staff(session, act, "correspondence/inquiry", campaign_id, about=inquiry_id, **context)
 
 
@@ -42,7 +43,7 @@ def notify_inquiry_answered(
 def notify_mandate_changed(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, number: int, given: bool
 ) -> None:
-    context = {"company": dict(members.load_member(session, member_id).names), "given": given}
+    context = {"company": dict(load_member(session, member_id).names), "given": given}
     notify_case_staff(session, act, "correspondence/mandate", campaign_id, about=str(number), **context)
 
 
@@ -95,7 +96,7 @@ def notify_member(
                 copy_contact=False,
             )
     # The company uses only accounts, or its signer was last asked about a draft, which has no round.
-    seats = members.list_active_seats(session, member_id, *(roles or Role))
+    seats = list_active_seats(session, member_id, *(roles or Role))
     notify_people(session, act, [*seats, *signers], template=template, about=new_id(), context=context)
     return bool(seats or signers)
 
@@ -104,7 +105,7 @@ def notify_case_staff(
     session: Session, act: Actor, template: str, campaign_id: str, *, about: str, **context: Any
 ) -> None:
     """Email the staff who handle the correspondence, except the actor. *about* names the event."""
-    seats = members.list_active_seats(session, None, *POLICY[Permission.inquiry_handle].roles)
+    seats = list_active_seats(session, None, *POLICY[Permission.inquiry_handle].roles)
     notify_people(
         session,
         act,

@@ -19,6 +19,7 @@ from portal.core.permissions import Permission
 from portal.correspondence import case_demands, chronology, service, validators
 from portal.correspondence.dto import Attachment, ResponseView
 from portal.correspondence.models import CaseNote, DemandLink, MemberAccess, VoidedEntry
+from portal.correspondence.visibility import set_member_access
 
 
 def add_note(
@@ -81,7 +82,7 @@ def record_response(
     """
     campaign_id = service.get_correspondence_issue(session, act, issue_id=values["issue_id"]).campaign_id
     if sight:
-        service.set_member_access(session, act, campaign_id=campaign_id, sight=sight)
+        set_member_access(session, act, campaign_id=campaign_id, sight=sight)
     if replaces:
         reason = msg("Replaced by an edited version.").render(act.language)
         void_entry(session, act, campaign_id=campaign_id, entry_id=replaces, reason=reason)

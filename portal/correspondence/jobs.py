@@ -7,7 +7,7 @@ from functools import partial
 
 from portal import db
 from portal.campaigns.sharing import MENTIONS_JOB
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor
 from portal.correspondence import announcements, email_outcomes, emails, text_review
 from portal.correspondence.escalation import case_file

@@ -29,7 +29,6 @@ from portal.correspondence.dto import (
     Attachment,
     CorrespondenceView,
     DeliveryView,
-    InquiryView,
     IssueCorrespondence,
     ManualDelivery,
     ResponseView,
@@ -37,14 +36,7 @@ from portal.correspondence.dto import (
     build_response_view,
 )
 from portal.correspondence.inquiries import (
-    answer_inquiry,
-    count_inquiries,
-    forward_inquiry,
-    get_inquiry,
-    get_inquiry_exhibits,
     list_campaign_inquiries,
-    raise_inquiry,
-    reassign_inquiries,
 )
 from portal.correspondence.models import (
     DELIVERY_TRANSITIONS,
@@ -53,7 +45,6 @@ from portal.correspondence.models import (
     DeliveryState,
     DemandLink,
     Inquiry,
-    InquiryState,
     MemberAccess,
     MemberAccessSetting,
     Response,
@@ -62,7 +53,6 @@ from portal.correspondence.visibility import (
     get_member_access,
     get_reader_access,
     require_participant,
-    set_member_access,
 )
 from portal.drafting.service import load_letter, may_read_letter
 from portal.drafting.tracked_requests import mark_demands
@@ -70,41 +60,6 @@ from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.letters.register.queries import get_issue_row
 from portal.notifications import outbox
-
-__all__ = [
-    "Assessment",
-    "Attachment",
-    "CorrespondenceView",
-    "DeliveryChannel",
-    "DeliveryState",
-    "DeliveryView",
-    "InquiryState",
-    "InquiryView",
-    "IssueCorrespondence",
-    "ManualDelivery",
-    "MemberAccess",
-    "ResponseView",
-    "answer_inquiry",
-    "confirm_delivery",
-    "count_inquiries",
-    "dispatch_delivery",
-    "fail_delivery",
-    "forward_inquiry",
-    "get_correspondence",
-    "get_correspondence_issue",
-    "get_delivery",
-    "get_inquiry",
-    "get_inquiry_exhibits",
-    "get_issue_correspondence",
-    "get_response",
-    "list_issue_demands",
-    "prepare_delivery",
-    "raise_inquiry",
-    "reassign_inquiries",
-    "record_delivery",
-    "record_response",
-    "set_member_access",
-]
 
 _IS_SHARED_DELIVERY: Final = sa.and_(Delivery.is_copy.is_not(True), Delivery.void_reason.is_(None))
 _IS_SHARED_RESPONSE: Final = Response.void_reason.is_(None)

@@ -7,9 +7,9 @@ from collections.abc import Collection, Mapping
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns import service as campaigns
 from portal.campaigns.choices import load_choices
 from portal.campaigns.declines import has_declined
+from portal.campaigns.participation import has_joined
 from portal.letters.register.case_names import list_sealed_ids
 from portal.letters.register.queries import get_issue_row
 from portal.letters.register.signatures import list_signatures
@@ -54,7 +54,7 @@ def list_signatory_members(
         for member_id, remains in map_signatures(session, campaign_id).items()
         if remains
         and (among is None or member_id in among)
-        and campaigns.has_joined(session, campaign_id, member_id)
+        and has_joined(session, campaign_id, member_id)
         and is_current_member(session, member_id)
         and not has_declined(session, campaign_id, list_company_ids(session, member_id))
     ]

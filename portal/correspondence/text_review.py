@@ -19,7 +19,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import emails
 from portal.correspondence.case_texts import CaseText, list_case_texts
-from portal.members.service import load_member
+from portal.members.registry.service import load_member
 
 
 @dataclass(frozen=True)

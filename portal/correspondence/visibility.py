@@ -9,13 +9,15 @@ from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import has_declined
+from portal.campaigns.participation import has_joined
 from portal.core.actor import Actor, get_code_request_id, require_permission
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.correspondence import emails
 from portal.correspondence.models import Delivery, DeliveryState, MemberAccess, MemberAccessSetting
 from portal.correspondence.signatories import list_signatory_members, map_signatures
-from portal.members import service as members
+from portal.members.member_merge import list_represented_ids
+from portal.members.seats.service import list_person_seats
 
 
 def require_participant(session: Session, act: Actor, campaign_id: str) -> None:
@@ -24,7 +26,7 @@ def require_participant(session: Session, act: Actor, campaign_id: str) -> None:
     A personal link must also be the signer's, of a member on an issued letter. It may have withdrawn since.
     """
     campaigns.get_campaign(session, act, campaign_id)
-    if act.member_id is not None and not campaigns.has_joined(session, campaign_id, act.member_id):
+    if act.member_id is not None and not has_joined(session, campaign_id, act.member_id):
         raise NotFound
     if _has_only_link(session, act) and not has_signer_link(session, act):
         raise NotFound
@@ -41,7 +43,7 @@ def _has_only_link(session: Session, act: Actor) -> bool:
     if act.grant is None:
         return False
     return get_code_request_id(act.factors) is not None or all(
-        seat.member_id != act.member_id for seat in members.list_person_seats(session, act.person_id or "")
+        seat.member_id != act.member_id for seat in list_person_seats(session, act.person_id or "")
     )
 
 
@@ -77,7 +79,7 @@ def get_reader_access(session: Session, act: Actor, campaign_id: str) -> MemberA
         return MemberAccess.files
     if _has_only_link(session, act) and not may_pursue_case(session, act, campaign_id):
         return None
-    if has_declined(session, campaign_id, members.list_represented_ids(session, act)):
+    if has_declined(session, campaign_id, list_represented_ids(session, act)):
         return None
     return get_member_access(session, campaign_id)
 

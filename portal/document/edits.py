@@ -25,6 +25,7 @@ from portal.document.blocks import (
     list_entries,
     number_demands,
 )
+from portal.document.diff import DiffKind, DiffPiece, diff_text
 from portal.document.document import Block, BlockKind
 from portal.document.inline import normalize_inline
 from portal.document.lead_ins import count_list_sentences, group_lists
@@ -248,12 +249,12 @@ def _renumber_items(entries: Sequence[Entry], originals: Iterable[Block]) -> lis
     ]
 
 
-def diff_change(change: TextChange, passage: Block | str, language: str) -> tuple[redline.DiffPiece, ...]:
+def diff_change(change: TextChange, passage: Block | str, language: str) -> tuple[DiffPiece, ...]:
     """Return the redline of *change* to a block, or to the text of a subject or heading."""
     if change.kind is ChangeKind.insert:
         return redline.diff_blocks((), change.new_blocks, language)
     if isinstance(passage, str):
-        return redline.diff_text(passage, _replace_ranges(passage, [change]))
+        return diff_text(passage, _replace_ranges(passage, [change]))
     new = _set_deadline(replace(passage, text=_replace_ranges(passage.text, [change])), [change])
     return redline.diff_blocks([passage], () if change.kind is ChangeKind.remove else [new], language)
 
@@ -398,11 +399,11 @@ def _list_following(text: ParsedText, place: PassageLocation) -> list[PassageLoc
 def map_range(old: str, new: str, start: int, end: int) -> tuple[int, int] | None:
     """Map the range *start* to *end* of *old* to *new*. Return None if the range itself was changed."""
     old_pos = new_pos = 0
-    for piece in redline.diff_text(old, new):
-        if piece.change is redline.DiffKind.same and old_pos <= start and end <= old_pos + len(piece.text):
+    for piece in diff_text(old, new):
+        if piece.change is DiffKind.same and old_pos <= start and end <= old_pos + len(piece.text):
             return start - old_pos + new_pos, end - old_pos + new_pos
-        if piece.change is not redline.DiffKind.added:
+        if piece.change is not DiffKind.added:
             old_pos += len(piece.text)
-        if piece.change is not redline.DiffKind.removed:
+        if piece.change is not DiffKind.removed:
             new_pos += len(piece.text)
     return (0, 0) if not old and not new and start == end == 0 else None

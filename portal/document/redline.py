@@ -25,31 +25,12 @@ from portal.document.diff import (
     DiffPiece,
     StyledRuns,
     diff_runs,
-    diff_text,
     diff_tokens,
-    rebuild_new_text,
     rebuild_old_text,
-    split_tokens,
 )
 from portal.document.document import Block, BlockKind, BodyImage, Document, Section, SubjectStyle
 from portal.document.inline import Run, parse_inline, to_plain_text
 from portal.document.lists import format_label
-
-__all__ = [
-    "DiffKind",
-    "DiffPiece",
-    "PassagePosition",
-    "RedlineGroup",
-    "RedlineRow",
-    "compare_documents",
-    "diff_blocks",
-    "diff_text",
-    "group_redline_rows",
-    "rebuild_new_text",
-    "rebuild_old_text",
-    "render_block_runs",
-    "split_tokens",
-]
 
 MergeKey = tuple[bool, str]
 """An id, paired with True for an item of the new text or False for one that left its old position."""

@@ -14,7 +14,8 @@ from typing import Any, Final
 from portal.core.i18n.dates import DateStyle, format_instant
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.i18n.stamps import localize_stamp
-from portal.document.redline import DiffKind, DiffPiece, RedlineRow
+from portal.document.diff import DiffKind, DiffPiece
+from portal.document.redline import RedlineRow
 from portal.lib.pdf.canvas import (
     BLACK,
     GREY,

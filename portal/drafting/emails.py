@@ -7,14 +7,15 @@ from itertools import chain
 
 from sqlalchemy.orm import Session
 
-from portal.campaigns import service as campaigns
 from portal.campaigns.member_emails import LinkHolder, list_link_holders, notify_people
+from portal.campaigns.participation import list_participants
 from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.core.permissions import Role
 from portal.drafting.models import Revision
 from portal.drafting.sent_drafts import record_sent_drafts
-from portal.members import service as members
+from portal.members.dto import SeatView
+from portal.members.seats.service import get_active_seats_by_member
 
 
 def notify_revision_published(
@@ -37,14 +38,14 @@ def notify_revision_published(
     With *asked_ids*, invite only those members, whether or not they have joined yet. The members in
     *excluded_ids* are never told. A person gets one email for each revision and *message*.
     """
-    participants = campaigns.list_participants(session, campaign_id)
+    participants = list_participants(session, campaign_id)
     states = {entry.member_id: entry.state for entry in participants if entry.member_id not in excluded_ids}
     joined_ids = [member_id for member_id, state in states.items() if state == "joined"]
     active_ids = [member_id for member_id, state in states.items() if state in {"invited", "joined"}]
     reader_ids = active_ids if letter_id else joined_ids
     if asked_ids is not None:
         reader_ids = [member_id for member_id in active_ids if member_id in asked_ids]
-    seats = chain.from_iterable(members.get_active_seats_by_member(session, reader_ids, *Role).values())
+    seats = chain.from_iterable(get_active_seats_by_member(session, reader_ids, *Role).values())
     holders = list_link_holders(session, campaign_id, active_ids) if letter_id else ()
     signers = [
         holder
@@ -62,7 +63,7 @@ def notify_revision_published(
         "page": f"/drafts/{session.get_one(Revision, revision_id).letter_id}/current",
         "deadline": due.isoformat() if due and due > act.at else None,
     }
-    readers: list[members.SeatView | LinkHolder] = [*seats, *signers]
+    readers: list[SeatView | LinkHolder] = [*seats, *signers]
     record_sent_drafts(session, ((revision_id, reader.member_id) for reader in readers if reader.member_id))
     about = digest_of([revision_id, message]) if message else revision_id
     notify_people(session, act, readers, template="drafting/published", about=about, context=context)

@@ -11,8 +11,8 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns import service as campaigns
 from portal.campaigns.declines import list_excluded_members
+from portal.campaigns.participation import get_joined_campaign_ids
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.drafting.models import Letter, Revision
@@ -63,7 +63,7 @@ def list_letter_titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
         .order_by(Letter.id.desc())
     )
     if not act.is_staff:
-        joined_ids = campaigns.get_joined_campaign_ids(session, act.member_id or "")
+        joined_ids = get_joined_campaign_ids(session, act.member_id or "")
         query = query.where(Letter.campaign_id.in_(joined_ids), Revision.number.is_not(None))
     rows = [row[:-1] for row in session.execute(query) if act.member_id not in (row.dropped or ())]
     return tuple(

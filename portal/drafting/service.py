@@ -14,6 +14,7 @@ from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import list_excluded_members
+from portal.campaigns.participation import has_joined
 from portal.campaigns.signing_rounds import ROUNDS
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
@@ -28,8 +29,8 @@ from portal.drafting.composition.library import load_current_clauses
 from portal.drafting.finished_pdf import require_stored_pdf, require_typed_text
 from portal.drafting.models import Letter, Revision, RevisionKind, WorkingText
 from portal.evidence import service as evidence
-from portal.members import service as members
 from portal.members.registry.paper import get_paper
+from portal.members.registry.service import get_association, include_merge_targets
 
 LocalizedText = Mapping[str, str]
 
@@ -142,7 +143,7 @@ def compose_for_campaign(session: Session, act: Actor, campaign_id: str, brief: 
     """Compose a draft from the current library, citing the annexes that the campaign's letter will have."""
     has_exhibits = bool(brief.exhibits or evidence.load_exhibits(session, campaign_id))
     annexes = campaigns.get_campaign(session, act, campaign_id).assign_annexes(has_exhibits)
-    names = members.get_association(session).names
+    names = get_association(session).names
     if get_paper(session) == "letter":
         brief = replace(brief, paper=briefs.PaperSize.letter)
     return compose_draft(brief, names, load_current_clauses(session), on=act.at.date(), annexes=annexes)
@@ -224,7 +225,7 @@ def may_read_letter(session: Session, act: Actor, letter: LetterView, *, or_invi
     return act.is_staff or (
         letter.latest is not None
         and act.member_id not in letter.dropped
-        and campaigns.has_joined(session, letter.campaign_id, act.member_id, or_invited=or_invited)
+        and has_joined(session, letter.campaign_id, act.member_id, or_invited=or_invited)
         and act.member_id not in list_excluded_members(session, letter.campaign_id, letter.number)
     )
 
@@ -470,7 +471,7 @@ def _to_letter_view(session: Session, row: Letter) -> LetterView:
 def _load_supplemented(session: Session, stored: Mapping[str, Any]) -> SupplementedLetter:
     """Load the supplement data. Members that were merged after signing still count as having signed."""
     return SupplementedLetter(
-        **{**stored, "signed": sorted(members.include_merge_targets(session, stored["signed"]))}
+        **{**stored, "signed": sorted(include_merge_targets(session, stored["signed"]))}
     )
 
 

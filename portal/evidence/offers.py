@@ -15,6 +15,7 @@ from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import has_declined
 from portal.campaigns.member_emails import notify_people
+from portal.campaigns.participation import get_participant, require_joined
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
@@ -24,8 +25,11 @@ from portal.evidence import service
 from portal.evidence.models import Exhibit, Offer
 from portal.evidence.validation import validate_texts
 from portal.lib.storage.store import FileStore
-from portal.members import service as members
-from portal.works import service as works
+from portal.members.member_merge import list_represented_ids
+from portal.members.registry import service as registry
+from portal.members.seats.service import list_active_seats
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.service import load_submission_rows
 
 _MAX_PENDING: Final = 20
 """Per company and case. It bounds the storage and the emails that one link can cause."""
@@ -49,7 +53,7 @@ class OfferView:
 
 def may_offer(session: Session, act: Actor, *, campaign_id: str) -> bool:
     """Return False if the company's last answer in the case declined."""
-    return not has_declined(session, campaign_id, members.list_represented_ids(session, act))
+    return not has_declined(session, campaign_id, list_represented_ids(session, act))
 
 
 def list_own_titles(session: Session, act: Actor, *, campaign_id: str) -> list[str] | None:
@@ -59,10 +63,10 @@ def list_own_titles(session: Session, act: Actor, *, campaign_id: str) -> list[s
     """
     require_permission(act, Permission.exhibit_offer)
     campaign = campaigns.get_campaign(session, act, campaign_id)
-    submission = works.get_latest_submission(session, campaign_id, act.member_id or "")
+    submission = get_latest_submission(session, campaign_id, act.member_id or "")
     if submission is None:
         return [] if campaign.collects_works else None
-    return list(dict.fromkeys(row.title for row in works.load_submission_rows(session, submission.id)))
+    return list(dict.fromkeys(row.title for row in load_submission_rows(session, submission.id)))
 
 
 def offer_evidence(
@@ -94,8 +98,8 @@ def offer_evidence(
     if problems:
         raise ValidationError(problems)
     campaigns.lock_campaign(session, campaign_id)
-    if campaigns.get_participant(session, campaign_id, act.member_id or "").state != "invited":
-        campaigns.require_joined(session, campaign_id, act.member_id or "")
+    if get_participant(session, campaign_id, act.member_id or "").state != "invited":
+        require_joined(session, campaign_id, act.member_id or "")
     if sum(offer.is_pending for offer in list_offers(session, act, campaign_id=campaign_id)) >= _MAX_PENDING:
         raise Conflict(msg("You can offer more evidence once staff have reviewed your earlier files."))
     row = Offer(
@@ -113,7 +117,7 @@ def offer_evidence(
     notify_people(
         session,
         act,
-        members.list_active_seats(session, None, Role.case_manager, Role.administrator),
+        list_active_seats(session, None, Role.case_manager, Role.administrator),
         template="evidence/offered",
         about=row.id,
         context={
@@ -147,7 +151,7 @@ def _load_offers(session: Session, *conditions: sa.ColumnElement[bool]) -> list[
         .where(*conditions)
         .order_by(Offer.id)
     ).all()
-    names = members.member_names(session, [row.member_id for row, _number in rows]) if rows else {}
+    names = registry.member_names(session, [row.member_id for row, _number in rows]) if rows else {}
     return [
         OfferView(
             id=row.id,

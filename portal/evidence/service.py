@@ -16,6 +16,7 @@ from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.annex_changes import record_annex_change
 from portal.campaigns.declines import is_hidden_from
+from portal.campaigns.participation import get_joined_campaign_ids, has_joined
 from portal.campaigns.secrets import find_secrets
 from portal.campaigns.sharing import (
     hide,
@@ -40,7 +41,7 @@ from portal.evidence.validation import validate_texts
 from portal.lib.pdf.image_resize import resize_to_jpeg
 from portal.lib.pdf.images import UnusableImageError, describe_image
 from portal.lib.storage.store import FileStore
-from portal.members import service as members
+from portal.members.member_merge import list_represented_ids
 
 MAX_EXHIBIT_BYTES = 50 << 20
 MAX_PRINT_SIZE = (900, 600)
@@ -480,7 +481,7 @@ def is_shared(session: Session, act: Actor, view: ExhibitView) -> bool:
     if view.offered_by is None and is_hidden_from(
         session,
         view.campaign_id,
-        members.list_represented_ids(session, act),
+        list_represented_ids(session, act),
         changed_at=view.edited_at or view.added_at or act.at,
         is_public=not view.addressee_only,
     ):
@@ -499,7 +500,7 @@ def search_exhibits(
     require_permission(act, Permission.exhibit_read)
     query = sa.select(Exhibit).where(Exhibit.removed_at.is_(None)).order_by(Exhibit.id.desc())
     if not act.is_staff:
-        joined = campaigns.get_joined_campaign_ids(session, act.member_id or "")
+        joined = get_joined_campaign_ids(session, act.member_id or "")
         query = query.where(Exhibit.campaign_id.in_(joined))
     views = map(_to_view, session.scalars(query))
     return tuple(
@@ -529,7 +530,7 @@ def get_exhibit(session: Session, act: Actor, *, exhibit_id: str) -> ExhibitView
 def _require_participant(session: Session, act: Actor, campaign_id: str) -> None:
     """Hide the evidence from members that were only invited, have declined or have left."""
     campaigns.get_campaign(session, act, campaign_id)
-    if not act.is_staff and not campaigns.has_joined(session, campaign_id, act.member_id):
+    if not act.is_staff and not has_joined(session, campaign_id, act.member_id):
         raise NotFound
 
 

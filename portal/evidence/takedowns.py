@@ -24,10 +24,12 @@ from portal.evidence.takedown_formats import (
     extract_quoted,
     write_takedown_notice,
 )
-from portal.members import service as members
 from portal.members.dto import original_language
-from portal.works import service as works
-from portal.works.service import NumberedRow, WorkListing, WorkRow
+from portal.members.registry.service import load_members
+from portal.works.claims.service import find_unowned_works
+from portal.works.dto import NumberedRow
+from portal.works.fields.work import WorkListing, WorkRow
+from portal.works.submissions.service import find_works_by_name
 
 _WEB_URL: Final = re.compile(r"https?://\S+")
 
@@ -52,7 +54,7 @@ def suggest_exhibits(
         if _WEB_URL.fullmatch(exhibit.url or "")
     ]
     scope = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id}
-    matches = works.find_works_by_name(
+    matches = find_works_by_name(
         session, act, **scope, names={title for _, titles in quoted_titles for title in titles}
     )
     return tuple(
@@ -93,14 +95,14 @@ def build_takedown_notice(
     if not lines:
         raise ValidationError([FieldError("", msg("Enter at least one work that appears in an exhibit."))])
     scope = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id}
-    matches = works.find_works_by_name(session, act, **scope, names={line for _, line in lines})
-    not_owned = works.find_unowned_works(session, campaign_id, member_id, submission_id)
+    matches = find_works_by_name(session, act, **scope, names={line for _, line in lines})
+    not_owned = find_unowned_works(session, campaign_id, member_id, submission_id)
     rejections = [
         (exhibit.id, _get_rejection_reason(act, line, matches[line], not_owned)) for exhibit, line in lines
     ]
     if problems := [FieldError(where, reason) for where, reason in rejections if reason is not None]:
         raise ValidationError(problems)
-    member = members.load_members(session, [member_id])[member_id]
+    member = load_members(session, [member_id])[member_id]
     name = member.names[original_language(member.names, member.country)]
     return write_takedown_notice(
         form, _group_by_work((matches[line][0], exhibit) for exhibit, line in lines), name, member.country

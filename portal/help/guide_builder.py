@@ -14,7 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.paths import STATIC_DIR
 from portal.help import markdown
 from portal.help.guide_pdf import GuideImage, render_guide_pdf

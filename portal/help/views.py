@@ -9,7 +9,7 @@ from flask.typing import ResponseReturnValue
 from flask_babel import gettext
 
 from portal.help import glossary, guide_builder, markdown, permission_labels
-from portal.members import service as members
+from portal.members.dto import ROLE_LABELS
 from portal.web.access import public
 from portal.web.context import current_language
 
@@ -42,7 +42,7 @@ def roles() -> ResponseReturnValue:
     parts = [
         (key, title, group, permission_labels.list_role_permissions(group)) for key, title, group in groups
     ]
-    return render_template("help/roles.html", parts=parts, names=members.ROLE_LABELS)
+    return render_template("help/roles.html", parts=parts, names=ROLE_LABELS)
 
 
 def _list_guides() -> list[dict[str, Any]]:

@@ -10,8 +10,9 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission, Role
-from portal.members import service as members
 from portal.members.invitations.officers import list_invited_officers
+from portal.members.registry.service import find_association
+from portal.members.seats.service import list_active_seats
 from portal.signoffs import service as signoffs
 from portal.status.progress import CampaignStatus
 
@@ -40,7 +41,7 @@ def list_setup_steps(
     """
     if not act.may(Permission.association_edit):
         return ()
-    association = members.find_association(session, act)
+    association = find_association(session, act)
     has_address = association is not None and any(association.address.values())
     has_sent = any(
         status.issue
@@ -65,7 +66,7 @@ def list_setup_steps(
         SetupStep(
             msg("Invite a second administrator"),
             "members.invite_staff",
-            len(members.list_active_seats(session, None, Role.administrator)) > 1,
+            len(list_active_seats(session, None, Role.administrator)) > 1,
             msg("They can restore your access if you are locked out."),
             is_optional=True,
             query={"role": Role.administrator.value},
@@ -82,7 +83,7 @@ def list_setup_steps(
 
 def _build_officer_step(session: Session, act: Actor) -> SetupStep:
     title = msg("Choose who countersigns")
-    if members.list_active_seats(session, None, Role.officer):
+    if list_active_seats(session, None, Role.officer):
         return SetupStep(title, "members.officer", is_done=True)
     for invitation in list_invited_officers(session):
         if not invitation.expired(act.at):

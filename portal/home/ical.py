@@ -11,11 +11,13 @@ from flask_babel import gettext
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import has_joined
 from portal.core.actor import Actor
 from portal.correspondence import service as correspondence
 from portal.home.member_letters import list_seat_cases
 from portal.signoffs import service as signoffs
-from portal.signoffs.service import DeadlineExtension, RoundView
+from portal.signoffs.dto import DeadlineExtension, RoundView
+from portal.signoffs.rounds.extension import get_deadline_extensions
 from portal.web.context import current_language
 from portal.web.jinja.filters import format_deadline_text, select_translation
 
@@ -32,13 +34,13 @@ def build_deadline_calendar(session: Session, act: Actor) -> str:
     campaign_ids = [campaign.id for campaign in campaigns.list_campaigns(session, act)]
     for _reader, campaign_id in list_seat_cases(session, act, campaign_ids):
         rounds = signoffs.list_campaign_rounds(session, act, campaign_id=campaign_id)
-        extensions = signoffs.get_deadline_extensions(session, [round_.id for round_ in rounds])
+        extensions = get_deadline_extensions(session, [round_.id for round_ in rounds])
         events += [
             build_round_event(round_, extensions.get(round_.id, ()))
             for round_ in rounds
             if round_.state == "open"
         ]
-        if act.is_staff or campaigns.has_joined(session, campaign_id, act.member_id):
+        if act.is_staff or has_joined(session, campaign_id, act.member_id):
             events += _build_demand_events(session, act, campaign_id)
     return serialize_calendar(events)
 

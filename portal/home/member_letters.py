@@ -9,6 +9,7 @@ from datetime import datetime
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import get_participant
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.i18n.messages import LazyMessage, msg
@@ -22,15 +23,19 @@ from portal.letters.signer_summary import (
     find_readable_edition,
     find_signer_summary,
 )
-from portal.members import service as members
+from portal.members.registry.service import load_member
+from portal.members.seats.service import list_person_seats
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.company_names import find_name_to_confirm
 from portal.signoffs.answers.participation import list_own_stages
 from portal.signoffs.answers.signer_names import find_own_correction
+from portal.signoffs.dto import RoundView
 from portal.signoffs.requests.case import load_cases_together
 from portal.signoffs.requests.former_signers import get_case_roles
 from portal.signoffs.requests.stage import Stage, find_circulation
-from portal.works import service as works
+from portal.works.claims.derivation import may_have_claims
+from portal.works.claims.service import count_open_claims
+from portal.works.submissions.latest import get_latest_submission
 
 
 @dataclass(frozen=True)
@@ -91,7 +96,7 @@ def list_member_letters(session: Session, act: Actor, signers: Iterable[Actor]) 
 
 def list_seat_cases(session: Session, act: Actor, campaign_ids: Iterable[str]) -> list[tuple[Actor, str]]:
     """Pair each case that the actor's seat can open with the actor as it is in that case."""
-    seats = members.list_person_seats(session, act.person_id or "") if act.roles else ()
+    seats = list_person_seats(session, act.person_id or "") if act.roles else ()
     seat = next((seat for seat in seats if seat.member_id == act.member_id), None)
     return [
         (replace(act, roles=roles), campaign_id)
@@ -113,7 +118,7 @@ def find_current_stage(session: Session, act: Actor, campaign_id: str) -> Stage 
 def _build_case_row(session: Session, act: Actor, campaign: campaigns.CampaignView) -> _Row:
     """Return the row for a case in which the company has not been shown a letter."""
     campaign_id = campaign.id
-    state = campaigns.get_participant(session, campaign_id, act.member_id or "").state
+    state = get_participant(session, campaign_id, act.member_id or "").state
     page, task = _build_link(act, "campaigns.show", campaign_id=campaign_id), None
     if state in {"invited", "joined"} and campaign.collects_works:
         task = _find_works_task(session, act, campaign_id, needs_list=True)
@@ -143,7 +148,7 @@ def _build_row(session: Session, act: Actor, stage: Stage, *, asks_mandate: bool
     return replace(row, status=status, task=_find_signing_task(session, act, stage, ballot))
 
 
-def _describe_issued(act: Actor, row: _Row, view: signoffs.RoundView, issued: SignerSummary) -> _Row:
+def _describe_issued(act: Actor, row: _Row, view: RoundView, issued: SignerSummary) -> _Row:
     if issued.edition is None:
         return replace(row, status=msg("Issued without your company’s signature."))
     if original := view.frame.get("supplements"):
@@ -190,13 +195,13 @@ def _find_signing_task(
 
 def _find_works_task(session: Session, act: Actor, campaign_id: str, *, needs_list: bool) -> _Task | None:
     member_id = act.member_id or ""
-    submission = works.get_latest_submission(session, campaign_id, member_id)
+    submission = get_latest_submission(session, campaign_id, member_id)
     if submission.state == "returned" if submission else needs_list:
         return _Task(msg("Open works list"), _build_link(act, "works.show", campaign_id=campaign_id))
     if (
         submission
-        and works.may_have_claims(session, campaign_id, member_id)
-        and works.count_open_claims(session, campaign_id, member_id)
+        and may_have_claims(session, campaign_id, member_id)
+        and count_open_claims(session, campaign_id, member_id)
     ):
         return _Task(msg("View ownership claims"), _build_link(act, "works.claims", campaign_id=campaign_id))
     return None
@@ -213,7 +218,7 @@ def _find_mandate_task(session: Session, act: Actor, campaign_id: str) -> _Task 
 
 
 def _get_company(session: Session, act: Actor) -> Mapping[str, str]:
-    return members.load_member(session, act.member_id or "").names
+    return load_member(session, act.member_id or "").names
 
 
 def _build_link(act: Actor, endpoint: str, **arguments: str) -> _Link:

@@ -18,16 +18,18 @@ from portal.core.normalization import SearchTerms
 from portal.core.permissions import Permission
 from portal.drafting import search as drafting_search
 from portal.evidence import service as evidence
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
+from portal.identity.people.service import find_people, get_people
 from portal.letters import service as letters
 from portal.letters.dto import IssueReference
-from portal.members import service as members
+from portal.members.dto import SeatView
 from portal.members.invitations.signers import is_supporter
+from portal.members.registry.service import load_members, member_names
+from portal.members.search import find_members, find_seated_people, get_seats_by_person
 from portal.people.signers import list_signers
 from portal.signoffs.requests.privacy import RequestedPerson
-from portal.works import service as works
 from portal.works.search import bigram_index
+from portal.works.search.service import find_works
 
 RESULTS_PER_KIND: Final = 10
 """The number of results per kind when all kinds are shown."""
@@ -63,7 +65,7 @@ class PersonHit:
 
     name: str
     email: str
-    seats: tuple[members.SeatView, ...]
+    seats: tuple[SeatView, ...]
 
 
 @dataclass(frozen=True)
@@ -194,9 +196,9 @@ def _search_letters(
 def _search_members(
     session: Session, act: Actor, words: SearchTerms, first: int, number: int
 ) -> SearchResultGroup:
-    texts = members.find_members(session, act, words=words)
+    texts = find_members(session, act, words=words)
     order = _rank_ids(texts, words)[first : first + number]
-    views = members.load_members(session, order)
+    views = load_members(session, order)
     hits = tuple(views[key] for key in order)
     return SearchResultGroup(SearchKind.members, hits, len(texts))
 
@@ -205,27 +207,27 @@ def _search_people(
     session: Session, act: Actor, words: SearchTerms, first: int, number: int
 ) -> SearchResultGroup:
     """Search the users with seats (`PersonHit`) and the signers and former users (`RequestedPerson`)."""
-    texts = members.find_seated_people(session, act, words=words)
+    texts = find_seated_people(session, act, words=words)
     signers = {}
     for signer in list_signers(session, act):
         text = normalization.build_search_text_cached((signer.name, signer.email))
         if normalization.matches_search(text, words):
             signers[signer.id] = (signer, text)
     if act.may(Permission.person_manage):
-        accounts = identity.find_people(session, words=words)
+        accounts = find_people(session, words=words)
         listed = {address_key(signer.email) for signer, _text in signers.values()}
         signers |= {
             key: (RequestedPerson(key, user.name, user.email, None, is_former_user=True), accounts[key])
-            for key, user in identity.get_people(session, accounts.keys() - texts.keys()).items()
+            for key, user in get_people(session, accounts.keys() - texts.keys()).items()
             if accounts[key] and address_key(user.email) not in listed  # Erased accounts have no search key.
         }
-    users = identity.get_people(session, texts).values() if signers else ()
+    users = get_people(session, texts).values() if signers else ()
     emails = {address_key(user.email) for user in users}
     texts |= {key: text for key, (signer, text) in signers.items() if address_key(signer.email) not in emails}
     order = _rank_ids(texts, words)[first : first + number]
     hits: dict[str, PersonHit | RequestedPerson] = {key: signers[key][0] for key in order if key in signers}
-    companies = members.member_names(session, {signers[key][0].member_id or "" for key in hits} - {""})
-    for key, seats in members.get_seats_by_person(session, act, person_ids=order).items():
+    companies = member_names(session, {signers[key][0].member_id or "" for key in hits} - {""})
+    for key, seats in get_seats_by_person(session, act, person_ids=order).items():
         hits[key] = PersonHit(seats[0].person_name, seats[0].email, seats)
     ranked = tuple(hits[key] for key in order if key in hits)
     supporter_ids = frozenset(key for key in companies if is_supporter(session, key))
@@ -237,9 +239,9 @@ def _search_people(
 def _search_works(
     session: Session, act: Actor, words: SearchTerms, first: int, number: int
 ) -> SearchResultGroup:
-    result = works.find_works(session, act, words=words, first=first, number=number)
+    result = find_works(session, act, words=words, first=first, number=number)
     titles = _get_campaign_titles(session, act) if result.works else {}
-    companies = members.member_names(session, {work.member_id for work in result.works})
+    companies = member_names(session, {work.member_id for work in result.works})
     return SearchResultGroup(SearchKind.works, result.works, result.found, result.more, titles, companies)
 
 
@@ -263,14 +265,14 @@ def _suggest_names(session: Session, act: Actor, text: str) -> tuple[Mapping[str
     visible_campaigns = campaigns.search_campaigns(session, act, words=())
     titles = {view.id: view.title for view, _ in visible_campaigns}
     texts_by_kind = {
-        SearchKind.members: members.find_members(session, act, words=()),
-        SearchKind.people: members.find_seated_people(session, act, words=()),
+        SearchKind.members: find_members(session, act, words=()),
+        SearchKind.people: find_seated_people(session, act, words=()),
         SearchKind.campaigns: {view.id: search_key for view, search_key in visible_campaigns},
     }
     texts = {(kind, key): name for kind, names in texts_by_kind.items() for key, name in names.items()}
     order = find_similar_texts(text, texts)
-    names = members.member_names(session, [key for kind, key in order if kind is SearchKind.members])
-    seats = members.get_seats_by_person(
+    names = member_names(session, [key for kind, key in order if kind is SearchKind.members])
+    seats = get_seats_by_person(
         session, act, person_ids=[key for kind, key in order if kind is SearchKind.people]
     )
     suggestions: list[Mapping[str, str]] = []

@@ -16,11 +16,14 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.errors import Forbidden, NotFound
 from portal.correspondence import service as correspondence
+from portal.correspondence.inquiries import get_inquiry
 from portal.drafting import service as drafting
 from portal.evidence import service as evidence
-from portal.identity import service as identity
+from portal.identity.sso.providers import get_provider
 from portal.letters import service as letters
-from portal.members import service as members
+from portal.members.registry.service import get_member
+from portal.members.seats.authority import get_claim
+from portal.members.seats.service import get_seat
 from portal.signoffs import service as signoffs
 from portal.signoffs.offline.queries import get_offline_answer
 
@@ -36,10 +39,10 @@ def _require_own_reservation(session: Session, act: Actor, url_args: UrlArgument
 
 _LOOKUPS: Final[Mapping[str, Callable[[Session, Actor, UrlArguments], object]]] = {
     "campaign_id": lambda s, act, ids: campaigns.get_campaign(s, act, ids["campaign_id"]),
-    "member_id": lambda s, act, ids: members.get_member(s, act, member_id=ids["member_id"]),
-    "seat_id": lambda s, act, ids: members.get_seat(s, act, seat_id=ids["seat_id"]),
-    "authority_id": lambda s, act, ids: members.get_claim(s, act, claim_id=ids["authority_id"]),
-    "provider_id": lambda s, act, ids: identity.get_provider(s, act, provider_id=ids["provider_id"]),
+    "member_id": lambda s, act, ids: get_member(s, act, member_id=ids["member_id"]),
+    "seat_id": lambda s, act, ids: get_seat(s, act, seat_id=ids["seat_id"]),
+    "authority_id": lambda s, act, ids: get_claim(s, act, claim_id=ids["authority_id"]),
+    "provider_id": lambda s, act, ids: get_provider(s, act, provider_id=ids["provider_id"]),
     "letter_id": lambda s, act, ids: drafting.get_letter(s, act, letter_id=ids["letter_id"]),
     "revision_id": lambda s, act, ids: drafting.get_revision(s, act, revision_id=ids["revision_id"]),
     "round_id": lambda s, act, ids: signoffs.get_round(s, act, round_id=ids["round_id"]),
@@ -50,7 +53,7 @@ _LOOKUPS: Final[Mapping[str, Callable[[Session, Actor, UrlArguments], object]]] 
     "issue_id": lambda s, act, ids: letters.get_issue(s, act, ids["issue_id"]),
     "delivery_id": lambda s, act, ids: correspondence.get_delivery(s, act, delivery_id=ids["delivery_id"]),
     "response_id": lambda s, act, ids: correspondence.get_response(s, act, response_id=ids["response_id"]),
-    "inquiry_id": lambda s, act, ids: correspondence.get_inquiry(s, act, inquiry_id=ids["inquiry_id"]),
+    "inquiry_id": lambda s, act, ids: get_inquiry(s, act, inquiry_id=ids["inquiry_id"]),
 }
 """The permission-checked lookup for each URL argument. An id that is not listed is visible to nobody."""
 

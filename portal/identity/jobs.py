@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from portal.identity import service as identity
+from portal.identity.login.password_reset import JOB, send_reset_link
 from portal.jobs.registry import JobRegistry, Lane
 
 
 def register_jobs(jobs: JobRegistry) -> None:
-    jobs.add_handler(Lane.fast, identity.RESET_JOB, identity.send_reset_link)
+    jobs.add_handler(Lane.fast, JOB, send_reset_link)

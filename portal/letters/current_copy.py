@@ -35,8 +35,9 @@ from portal.letters.record.supporters import list_all_named, list_supporters
 from portal.letters.register import queries
 from portal.letters.register.addenda import LetterAddenda
 from portal.letters.register.readers import get_original, list_signatory_ids
-from portal.members import service as members
+from portal.members.member_merge import list_represented_ids
 from portal.members.names import OrderRule, get_sort_key
+from portal.members.registry.service import get_association
 from portal.signoffs.rounds.queries import get_roll
 
 CopyKind = Literal["current", "list", "short"]
@@ -80,7 +81,7 @@ def choose_copy_kind(projection: Mapping[str, Any], addenda: LetterAddenda) -> C
 def find_copy(session: Session, act: Actor, *, issue_id: str) -> CurrentCopy | None:
     """Return the actor's copy of a letter, or of a supplement's letter. Raise `NotFound` without access."""
     service.get_issue(session, act, issue_id)
-    member_ids = None if act.is_staff else members.list_represented_ids(session, act)
+    member_ids = None if act.is_staff else list_represented_ids(session, act)
     return find_copy_for(session, act, issue_id=issue_id, member_ids=member_ids)
 
 
@@ -103,7 +104,7 @@ def find_copy_for(
     letters = (addenda, *addenda.active_supplements.values())
     statuses = (status for letter in letters for status in (*letter.names, *letter.supporters.names))
     named = frozenset(status.signoff for status in statuses if status.names and not status.withdrew_at)
-    association = members.get_association(session)
+    association = get_association(session)
     zone = association.settings.get("timezone") or projection.get("time_zone") or "UTC"
     return CurrentCopy(
         issue_ids=tuple(letter.issue_id for letter in letters),

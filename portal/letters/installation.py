@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 from portal.audit import attestation
 from portal.audit.keys import LogKey, load_or_make_signer, resolve_log_origin
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.extras import PKCS11
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.seal.signer import Sealer, SealKeyError, change_passphrase, load_sealer, make_self_made_ca

@@ -20,8 +20,8 @@ from portal.core.permissions import Permission
 from portal.lib.pdf.image_resize import get_image_row_width, join_images, resize_to_png
 from portal.lib.pdf.images import UnusableImageError, describe_image
 from portal.lib.storage.store import FileStore
-from portal.members import service as members
 from portal.members.registry.paper import get_paper
+from portal.members.registry.service import find_association, get_association, set_association
 
 SIZES: Final[Mapping[str, tuple[int, int]]] = {"logo": (1200, 400), "stamp": (600, 600)}
 """Maximum sizes in pixels. A logo is printed 13 mm high and a stamp 22 mm."""
@@ -50,7 +50,7 @@ def update_letterhead(
     The files are written before the change is committed. Raise `ValidationError` if a file is not an image.
     """
     require_permission(act, Permission.association_edit)
-    association = members.get_association(session)
+    association = get_association(session)
     changed_settings: dict[str, Any] = dict.fromkeys(removed)
     if logo_only is not None:
         changed_settings["logo_only"] = logo_only
@@ -68,7 +68,7 @@ def update_letterhead(
         changed_settings[image_name] = describe_image(png)
     if problems:
         raise ValidationError(problems)
-    members.set_association(
+    set_association(
         session,
         act,
         names=association.names,
@@ -105,7 +105,7 @@ def describe_letterhead_preview(pictures: Mapping[str, Mapping[str, Any]]) -> Le
 def render_letterhead_preview(session: Session, act: Actor, *, files: FileStore) -> bytes:
     """Return the images side by side as a PNG. Raise `NotFound` if there are none."""
     require_permission(act, Permission.member_read)
-    images = members.get_association(session).images
+    images = get_association(session).images
     if not images:
         raise NotFound
     return join_images([files.get(image["file"]) for image in images.values()], _PREVIEW_HEIGHT, _PREVIEW_GAP)
@@ -113,7 +113,7 @@ def render_letterhead_preview(session: Session, act: Actor, *, files: FileStore)
 
 def read_logo(session: Session, act: Actor, *, files: FileStore) -> bytes:
     """Return the logo as a PNG. Unlike the stamp, it is public. Raise `NotFound` if there is none."""
-    association = members.find_association(session, act)
+    association = find_association(session, act)
     if association is None or "logo" not in association.images:
         raise NotFound
     return files.get(association.images["logo"]["file"])

@@ -47,9 +47,11 @@ from portal.letters.register.queries import get_latest_copies
 from portal.letters.register.readers import get_original, is_withheld_from
 from portal.letters.register.signatures import load_record
 from portal.letters.register.withdrawals import WithdrawalSummary, get_edition_withdrawals
-from portal.members import service as members
+from portal.members.member_merge import list_represented_ids
+from portal.members.registry.service import get_association
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers import merged_entries
+from portal.signoffs.rounds.closing import abandon_letter
 from portal.signoffs.rounds.queries import get_member_round_ids, list_letter_rounds
 
 # --- Publishing and withdrawing ---
@@ -177,7 +179,7 @@ def _end_supplements(session: Session, act: Actor, row: Issue) -> list[str]:
     round_ids = []
     for letter_id in follow_ups.list_supplement_ids(session, row.campaign_id, row.reference):
         if queries.find_live_issue(session, letter_id) is None:
-            signoffs.abandon_letter(session, act, letter_id=letter_id, notify=False)
+            abandon_letter(session, act, letter_id=letter_id, notify=False)
         rounds = sorted(list_letter_rounds(session, letter_id), key=lambda view: view.number)
         round_ids += [view.id for view in rounds]
     return round_ids
@@ -240,7 +242,7 @@ def list_issue_references(session: Session, act: Actor) -> tuple[IssueReference,
     query = sa.select(Issue.id, Issue.letter_id, Issue.reference, Issue.state)
     query = query.where(Issue.state != IssueState.void)
     if not act.is_staff:
-        member_ids = members.list_represented_ids(session, act)
+        member_ids = list_represented_ids(session, act)
         rounds = {
             round_id for member_id in member_ids for round_id in get_member_round_ids(session, member_id)
         }
@@ -308,7 +310,7 @@ def may_read_edition(session: Session, act: Actor, issue_id: str, name: str) -> 
     """
     if act.is_staff:
         return True
-    member_ids = members.list_represented_ids(session, act)
+    member_ids = list_represented_ids(session, act)
     if is_withheld_from(session, issue_id, member_ids):
         return False
     return name == "public" or not list_addressee_edition_readers(session, issue_id).isdisjoint(member_ids)
@@ -316,7 +318,7 @@ def may_read_edition(session: Session, act: Actor, issue_id: str, name: str) -> 
 
 def list_addressee_edition_readers(session: Session, issue_id: str) -> frozenset[str]:
     """Return the ids of the members that may read the addressee edition. Internal to this package."""
-    if not members.get_association(session).settings.get("members_get_addressee_edition"):
+    if not get_association(session).settings.get("members_get_addressee_edition"):
         return frozenset()
     record = load_record(session, session.get_one(Issue, issue_id))
     signatories = () if is_statement(record["addressee"]) else record["signatories"]["named"]

@@ -18,6 +18,7 @@ from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns import sharing
+from portal.campaigns.participation import list_participants
 from portal.core.actor import Actor, require_permission, step_up_binding, system_actor
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
@@ -35,18 +36,22 @@ from portal.letters.register import queries
 from portal.letters.register.addenda import LetterAddenda
 from portal.letters.register.emails import notify_name_withheld
 from portal.letters.register.signatures import list_signatures
-from portal.members import service as members
+from portal.members.member_merge import list_represented_ids
+from portal.members.registry.service import include_merge_targets, roll_members
 from portal.signoffs import emails, tally
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.carry_over import copy_signatures, lock_deferred
+from portal.signoffs.dto import RoundView
 from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.requests.dispatch import move_requests
 from portal.signoffs.requests.former_signers import require_not_replaced
 from portal.signoffs.requests.stage import build_round_stage
+from portal.signoffs.rounds.closing import close_round_if_due
 from portal.signoffs.rounds.deferral import schedule_carry_over
-from portal.signoffs.rounds.opening import add_to_roll, find_roll_obstacles
+from portal.signoffs.rounds.opening import add_to_roll, find_roll_obstacles, open_round
 from portal.signoffs.rounds.queries import get_revision_by_digest, get_roll, list_letter_rounds
 from portal.signoffs.rounds.readiness import MIN_ROUND_DURATION
+from portal.signoffs.rounds.terms import RoundTerms
 
 MAX_TEXT: Final = 2_000
 """Maximum length of a notice, in characters per language."""
@@ -76,7 +81,7 @@ def get_supplement_options(session: Session, act: Actor, *, issue_id: str) -> Su
     """Return the possible additions, for staff. Raise `NotFound` until the letter is sealed."""
     addenda = service.get_addenda(session, act, issue_id=issue_id, name="addressee")
     row = session.get_one(Issue, issue_id)
-    names = tuple(member.names for member in members.roll_members(session, _list_unsigned_ids(session, row)))
+    names = tuple(member.names for member in roll_members(session, _list_unsigned_ids(session, row)))
     view = service.build_issue_view(session, row)
     return SupplementOptions(
         view,
@@ -120,13 +125,13 @@ def get_or_open_round(session: Session, act: Actor, *, letter_id: str) -> str:
         raise Conflict(msg("The letter has not been issued yet."))
     supplement_id = start_supplement(session, act, issue_id=row.id)
     for view in list_letter_rounds(session, supplement_id):
-        current = signoffs.close_round_if_due(session, system_actor(act.at, act.language), view.id)
+        current = close_round_if_due(session, system_actor(act.at, act.language), view.id)
         if current.accepts_answers(act.at):
             return current.id
         if current.leads_to_letter:
             raise Conflict(AWAITING_ADDITION_MESSAGE)
     original = signoffs.get_round_unchecked(session, row.round_id)
-    terms = signoffs.RoundTerms(act.at + _GATHERING_PERIOD, original.visibility, original.officers_needed)
+    terms = RoundTerms(act.at + _GATHERING_PERIOD, original.visibility, original.officers_needed)
     return _open_round(session, act, supplement_id, terms, ())
 
 
@@ -199,7 +204,7 @@ def carry_over(session: Session, act: Actor, round_id: str) -> None:
             emails.notify_members(session, act, template="signoffs/opened", round_=target, member_ids=waiting)
 
 
-def _list_unanswered_ids(session: Session, view: signoffs.RoundView) -> set[str]:
+def _list_unanswered_ids(session: Session, view: RoundView) -> set[str]:
     answered = {
         *tally.get_latest_answers(session, view.id),
         *tally.list_members_with_withdrawals(session, view.id),
@@ -208,7 +213,7 @@ def _list_unanswered_ids(session: Session, view: signoffs.RoundView) -> set[str]
 
 
 def _enrol_members(
-    session: Session, act: Actor, letter_id: str, previous: signoffs.RoundView, member_ids: set[str]
+    session: Session, act: Actor, letter_id: str, previous: RoundView, member_ids: set[str]
 ) -> str:
     """Return the ID of the supplement's open round, with the members on its roll. Open one if needed."""
     for view in list_letter_rounds(session, letter_id):
@@ -219,14 +224,14 @@ def _enrol_members(
     # Signers who are added later get this deadline too, so one that has passed is replaced by a full period.
     period = MIN_ROUND_DURATION if act.at < previous.deadline else _GATHERING_PERIOD
     deadline = max(previous.deadline, act.at + period)
-    terms = signoffs.RoundTerms(deadline, previous.visibility, previous.officers_needed)
+    terms = RoundTerms(deadline, previous.visibility, previous.officers_needed)
     return _open_round(session, act, letter_id, terms, member_ids)
 
 
 def _open_round(
-    session: Session, act: Actor, letter_id: str, terms: signoffs.RoundTerms, member_ids: Collection[str]
+    session: Session, act: Actor, letter_id: str, terms: RoundTerms, member_ids: Collection[str]
 ) -> str:
-    return signoffs.open_round(
+    return open_round(
         session, act, letter_id=letter_id, rule=NO_MINIMUM, only=member_ids, notify=False, **vars(terms)
     ).id
 
@@ -257,12 +262,12 @@ def _get_signatory_ids(session: Session, row: Issue) -> Collection[str]:
     """Return the members that signed the letter or a supplement in force, and those they were merged into."""
     signatures = list_signatures(session, *queries.list_with_supplements(session, row), with_withdrawn=True)
     member_ids = {signature.member_id for signature in signatures if not signature.is_supporter}
-    return members.include_merge_targets(session, member_ids)
+    return include_merge_targets(session, member_ids)
 
 
 def _list_unsigned_ids(session: Session, row: Issue) -> list[str]:
     signatory_ids = _get_signatory_ids(session, row)
-    participants = campaigns.list_participants(session, row.campaign_id)
+    participants = list_participants(session, row.campaign_id)
     return [
         participant.member_id
         for participant in participants
@@ -340,7 +345,7 @@ def _list_own_named_ids(session: Session, act: Actor, issue_id: str) -> list[str
         for signatory in named
         if signatory["consent"] == "public" and not signatory.get("issuer")
     } - removed.keys()
-    return [member_id for member_id in members.list_represented_ids(session, act) if member_id in public_ids]
+    return [member_id for member_id in list_represented_ids(session, act) if member_id in public_ids]
 
 
 def withdraw_name(session: Session, act: Actor, *, issue_id: str) -> None:
@@ -353,7 +358,7 @@ def withdraw_name(session: Session, act: Actor, *, issue_id: str) -> None:
     row = db.lock_row(session, Issue, issue_id)
     require_not_replaced(session, act, drafting.load_letter(session, row.letter_id).campaign_id)
     if not (named_ids := _list_own_named_ids(session, act, issue_id)):
-        own_ids = members.list_represented_ids(session, act)
+        own_ids = list_represented_ids(session, act)
         if any(
             entry.get("issuer") and entry["member"] in own_ids for entry in row.record["signatories"]["named"]
         ):

@@ -10,11 +10,12 @@ from typing import Final
 
 from sqlalchemy.orm import Session
 
-from portal.campaigns.service import CampaignView, Participant, list_stage_history
+from portal.campaigns.participation import Participant
+from portal.campaigns.service import CampaignView, list_stage_history
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.drafting import service as drafting
-from portal.signoffs import service as signoffs
+from portal.signoffs.dto import RoundView
 from portal.signoffs.rounds.queries import list_reopenings
 
 _CERTIFICATE_LABELS: Final[Mapping[str, LazyMessage]] = {
@@ -53,7 +54,7 @@ def list_campaign_events(
     act: Actor,
     campaign: CampaignView,
     asked: Iterable[Participant],
-    rounds: Iterable[signoffs.RoundView],
+    rounds: Iterable[RoundView],
     labels: Mapping[str, LazyMessage] = _CERTIFICATE_LABELS,
 ) -> list[CampaignEvent]:
     """Return the campaign's creation, invitations, revisions, votes and countersignatures, oldest first.
@@ -77,7 +78,7 @@ def list_campaign_events(
 
 
 def _iter_round_events(
-    session: Session, round_: signoffs.RoundView, labels: Mapping[str, LazyMessage]
+    session: Session, round_: RoundView, labels: Mapping[str, LazyMessage]
 ) -> Iterator[CampaignEvent]:
     yield CampaignEvent(round_.opened_at, msg(labels["open"].msgid, n=round_.number))
     for reopening in list_reopenings(session, round_):

@@ -10,9 +10,11 @@ from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.identity import service as identity
+from portal.identity.accounts import disable_account, enable_account, reset_second_factors
 from portal.identity.login.password_reset import email_first_password_link
 from portal.identity.mfa.service import enrolled_factors
+from portal.identity.people.service import PersonView, get_people
+from portal.identity.sessions import count_sessions, revoke_all_sessions
 from portal.members.dto import SeatView
 from portal.members.seats.safeguards import lock_administrators
 from portal.members.seats.service import list_person_seats
@@ -22,7 +24,7 @@ from portal.members.seats.service import list_person_seats
 class AccountView:
     """A person, their seats, their number of active sessions, and whether they have a second factor."""
 
-    person: identity.PersonView
+    person: PersonView
     seats: tuple[SeatView, ...]
     sessions: int
     has_second: bool
@@ -36,10 +38,10 @@ def _require_person_manage(act: Actor, person_id: str, *, to_look: bool = False)
 def get_account(session: Session, act: Actor, *, person_id: str) -> AccountView:
     """Return a person's account for an administrator. Raises `NotFound`."""
     _require_person_manage(act, person_id, to_look=True)
-    person = identity.get_people(session, [person_id]).get(person_id)
+    person = get_people(session, [person_id]).get(person_id)
     if person is None:
         raise NotFound
-    sessions = identity.count_sessions(session, act, person_id=person_id)
+    sessions = count_sessions(session, act, person_id=person_id)
     factors, seats = enrolled_factors(session, person_id), list_person_seats(session, person_id)
     return AccountView(person, seats, sessions, factors.has_second_factor, factors.has_password)
 
@@ -48,7 +50,7 @@ def revoke_person_sessions(session: Session, act: Actor, *, person_id: str) -> i
     """Revoke all of a person's sessions and return their count."""
     _require_person_manage(act, person_id)
     get_account(session, act, person_id=person_id)
-    return identity.revoke_all_sessions(session, act, person_id=person_id)
+    return revoke_all_sessions(session, act, person_id=person_id)
 
 
 def disable_person(session: Session, act: Actor, *, person_id: str) -> None:
@@ -68,14 +70,14 @@ def disable_person(session: Session, act: Actor, *, person_id: str) -> None:
                 "`rensho person invite-admin EMAIL`, and try again once they have accepted."
             )
         )
-    identity.disable_account(session, act, person_id=person_id)
+    disable_account(session, act, person_id=person_id)
 
 
 def enable_person(session: Session, act: Actor, *, person_id: str) -> None:
     """Re-enable an account. Its seats are unchanged."""
     _require_person_manage(act, person_id)
     get_account(session, act, person_id=person_id)
-    identity.enable_account(session, act, person_id=person_id)
+    enable_account(session, act, person_id=person_id)
 
 
 def send_password_link(session: Session, act: Actor, *, person_id: str) -> None:
@@ -100,4 +102,4 @@ def reset_person_factors(session: Session, act: Actor, *, person_id: str) -> Non
             )
         )
     get_account(session, act, person_id=person_id)
-    identity.reset_second_factors(session, act, person_id=person_id)
+    reset_second_factors(session, act, person_id=person_id)

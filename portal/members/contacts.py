@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.identity import service as identity
+from portal.identity.people.service import people_subquery
 from portal.members.models import (
     INVITATION_MESSAGE_KEY,
     OFFERS_SEAT,
@@ -24,7 +24,7 @@ from portal.notifications.email_states import select_messages
 
 def select_members_with_address(addresses: sa.Select[str]) -> sa.CompoundSelect[str | None]:
     """Select the ids of the members with a user or an invitee at one of these lower-case addresses."""
-    person = identity.people_subquery("addressed")
+    person = people_subquery("addressed")
     users = sa.select(Seat.member_id).join(person, person.c.id == Seat.person_id)
     return sa.union(
         users.where(sa.func.lower(person.c.email).in_(addresses)),

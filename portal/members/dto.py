@@ -11,7 +11,7 @@ from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Role
-from portal.identity.service import SessionGrant
+from portal.identity.sessions import SessionGrant
 from portal.members.authority_rules import (
     WARN_BEFORE,
     AuthorityBasis,

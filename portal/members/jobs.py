@@ -8,7 +8,8 @@ from functools import partial
 from portal import db
 from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane
-from portal.members import service as members
+from portal.members.invitations.reminders import list_due_invitation_reminders, send_due_invitation_reminders
+from portal.members.seats.authority_emails import has_expiring_authority, send_expiry_warnings
 
 
 def register_jobs(jobs: JobRegistry) -> None:
@@ -17,16 +18,16 @@ def register_jobs(jobs: JobRegistry) -> None:
         "members.warn",
         every=timedelta(hours=1),
         run=_warn_of_expiry,
-        due=partial(db.read, members.has_expiring_authority),
+        due=partial(db.read, has_expiring_authority),
     )
     jobs.add_periodic(
         Lane.slow,
         "members.remind",
         every=timedelta(minutes=10),
-        run=lambda act: members.send_due_invitation_reminders(act) > 0,
-        due=lambda act: bool(db.read(members.list_due_invitation_reminders, act)),
+        run=lambda act: send_due_invitation_reminders(act) > 0,
+        due=lambda act: bool(db.read(list_due_invitation_reminders, act)),
     )
 
 
 def _warn_of_expiry(act: Actor) -> None:
-    db.run(members.send_expiry_warnings, act)
+    db.run(send_expiry_warnings, act)

@@ -20,8 +20,8 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission, Role
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
+from portal.identity.people.service import find_person, get_people
 from portal.members import affiliates
 from portal.members.authority_rules import BINDING_ROLES
 from portal.members.dto import MemberView
@@ -103,7 +103,7 @@ def list_merged_entries(session: Session, act: Actor, *, member_id: str) -> tupl
     """Return the entries that were merged into this one, oldest first. Staff only."""
     require_permission(act, Permission.member_read)
     rows = session.scalars(sa.select(Merged).where(Merged.into_id == member_id).order_by(Merged.at)).all()
-    people = identity.get_people(session, {row.by for row in rows if row.by})
+    people = get_people(session, {row.by for row in rows if row.by})
     return tuple(
         MergedEntry(
             registry.load_member(session, row.member_id), row.at, people[row.by].name if row.by else None
@@ -234,7 +234,7 @@ def _find_obsolete_invitations(session: Session, duplicate_id: str, survivor_id:
     obsolete = set()
     removed = merging.find_removed_addresses(session, session.get_one(Member, survivor_id))
     for invitation in _list_pending_invitations(session, duplicate_id):
-        person = identity.find_person(session, invitation.email)
+        person = find_person(session, invitation.email)
         if (
             invitation.instead_of
             or invitation.for_contact

@@ -11,7 +11,7 @@ from portal import db
 from portal.core.actor import Actor, require_permission
 from portal.core.normalization import SearchTerms
 from portal.core.permissions import Permission, Role
-from portal.identity import service as identity
+from portal.identity.people.service import find_people
 from portal.members.dto import SeatView
 from portal.members.models import Authority, AuthorityState, Member, Seat
 from portal.members.seats.service import seat_views
@@ -39,9 +39,9 @@ def find_seated_people(session: Session, act: Actor, *, words: SearchTerms) -> d
         return {}
     seated = set(session.scalars(sa.select(Seat.person_id).where(*_build_visibility_filter(act))))
     if act.is_staff:
-        matches = identity.find_people(session, words=words)
+        matches = find_people(session, words=words)
         return {person_id: search_key for person_id, search_key in matches.items() if person_id in seated}
-    return identity.find_people(session, words=words, among=seated)
+    return find_people(session, words=words, among=seated)
 
 
 def get_seats_by_person(

@@ -23,7 +23,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor, system_actor
 from portal.core.i18n.messages import msg
 from portal.core.state_machine import transition
@@ -31,19 +31,11 @@ from portal.jobs.queue import get_retry_delay
 from portal.lib.storage.factory import open_file_store
 from portal.notifications import mailer
 from portal.notifications.content.composition import compose_email
-from portal.notifications.content.rendering import render_email
 from portal.notifications.copies import IN_FLIGHT_KEY, claim_copies
 from portal.notifications.dsn import redact_server_text
 from portal.notifications.failures.resend import FailedEmail
 from portal.notifications.graph.transport import create_graph_mailer
-from portal.notifications.leases import (
-    LEASE,
-    has_due_message,
-    lease_first,
-    lease_group,
-    lease_next,
-    release_lease,
-)
+from portal.notifications.leases import has_due_message, lease_first, lease_group, lease_next, release_lease
 from portal.notifications.mailer import (
     MailBackend,
     Mailer,
@@ -53,7 +45,6 @@ from portal.notifications.mailer import (
     RecipientPreferences,
     TemporaryMailError,
     UnknownOutcomeError,
-    configure_mailer,
 )
 from portal.notifications.models import MESSAGE_TRANSITIONS, URGENT, Message, MessageState
 from portal.notifications.outbox import COVER_NOTE, EXPIRED, OUTCOME_UNKNOWN
@@ -65,20 +56,7 @@ from portal.notifications.queue_status import (
     hand_over_pause,
     pause_queue,
 )
-from portal.notifications.smtp import SmtpMailer, create_smtp_mailer
-
-__all__ = [
-    "LEASE",
-    "InboxMailer",
-    "Mailer",
-    "SmtpMailer",
-    "can_deliver",
-    "configure_mailer",
-    "create_mailer",
-    "deliver_due",
-    "has_due_message",
-    "render_email",
-]
+from portal.notifications.smtp.transport import SmtpMailer, create_smtp_mailer
 
 log = logging.getLogger(__name__)
 

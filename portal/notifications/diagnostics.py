@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from typing import Final
 from urllib.parse import urlsplit
 
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
@@ -17,7 +17,7 @@ from portal.notifications.graph import sign_in
 from portal.notifications.graph.transport import create_graph_mailer
 from portal.notifications.mailer import MailFailure, MailServerError, PermanentMailError, TemporaryMailError
 from portal.notifications.models import Message
-from portal.notifications.smtp import create_smtp_mailer
+from portal.notifications.smtp.transport import create_smtp_mailer
 
 _CHECK_SECONDS: Final = 60.0
 """The time limit of `check_mail_server`, which allows for a slow greeting. A user may be waiting."""

@@ -11,13 +11,13 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from portal.config import Settings
 from portal.config.mail import split_imap_server
+from portal.config.settings import Settings
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.http_client import AddressNotAllowedError, EgressPolicy, open_socket
 from portal.notifications.dsn import MAX_MESSAGE_BYTES, redact_server_text
 from portal.notifications.mailer import CONNECT_SECONDS, REPLY_SECONDS, MailFailure, MailServerError
-from portal.notifications.smtp import SmtpMailer, create_smtp_mailer
+from portal.notifications.smtp.transport import SmtpMailer, create_smtp_mailer
 
 _SEARCH_SIZE: Final = 50_000
 """The number of messages that one search covers. `imaplib` rejects a reply of over a million bytes."""

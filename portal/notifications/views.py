@@ -11,7 +11,7 @@ from flask.typing import ResponseReturnValue
 from markupsafe import Markup, escape
 
 from portal import db
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission

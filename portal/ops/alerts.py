@@ -13,7 +13,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit.hold import find_hold
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor
 from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import LazyMessage, msg
@@ -22,7 +22,7 @@ from portal.core.permissions import Role
 from portal.letters.installation import Installation
 from portal.letters.seal.signer import Sealer
 from portal.letters.verification.service import EXPIRY_WARNING
-from portal.members import service as members
+from portal.members.seats.service import list_active_seats
 from portal.notifications import outbox
 from portal.ops import mail_sign_in, mailbox
 from portal.ops.backup.schedule import find_last_backup
@@ -133,7 +133,7 @@ def _list_alerts_to_email(installation: Installation, act: Actor) -> list[Alert]
 
 
 def _has_changes(session: Session, act: Actor, alerts: Sequence[Alert]) -> bool:
-    seats = members.list_active_seats(session, None, Role.administrator) if alerts else ()
+    seats = list_active_seats(session, None, Role.administrator) if alerts else ()
     return _get_notified(session, act) != {alert.kind: sorted(seat.id for seat in seats) for alert in alerts}
 
 
@@ -145,7 +145,7 @@ def _get_notified(session: Session, act: Actor) -> Mapping[str, list[str]]:
 def _notify_administrators(session: Session, act: Actor, alerts: Sequence[Alert]) -> None:
     db.acquire_advisory_lock(session, "ops:alerts")
     notified = _get_notified(session, act)
-    seats = members.list_active_seats(session, None, Role.administrator)
+    seats = list_active_seats(session, None, Role.administrator)
     for alert in alerts:
         if alert.kind == "mail_sign_in":
             continue  # The email could only be sent once the problem is over.

@@ -19,7 +19,7 @@ from portal.ops.settings.changes import create_default_seal
 from portal.ops.settings.microsoft import service as microsoft
 from portal.ops.system import revocation
 from portal.ops.system import service as status
-from portal.tasks.service import TaskHandler
+from portal.tasks.runner import TaskHandler
 
 
 def register_jobs(jobs: JobRegistry, installation: Installation) -> None:

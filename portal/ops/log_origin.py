@@ -8,7 +8,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import keys, log
 from portal.audit.signed_note import NoteError
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.i18n.messages import msg
 from portal.lib.storage.factory import open_file_store
 from portal.lib.storage.store import OWNER_OBJECT_NAME

@@ -6,7 +6,7 @@ import hashlib
 from collections.abc import Mapping
 
 from portal import db
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage
 from portal.letters.installation import Installation

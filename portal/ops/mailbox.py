@@ -15,7 +15,7 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from portal import db
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage
 from portal.letters.installation import Installation

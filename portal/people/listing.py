@@ -11,12 +11,14 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import get_localized_text
 from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
+from portal.members.dto import SeatView
 from portal.members.member_merge import list_company_ids
 from portal.members.people.appointments import has_appointee
 from portal.members.people.colleagues import CompanyPerson, get_person_entry_id, list_colleagues
 from portal.members.people.service import get_contact
 from portal.members.people.signers import find_company_signer
+from portal.members.registry.service import get_member
+from portal.members.seats.service import list_seats
 from portal.people.signers import list_signers
 from portal.sending.privacy import get_contact_entry_id
 from portal.signoffs.requests.holders import HeldCase, list_held_cases
@@ -33,7 +35,7 @@ class PersonEntry:
     is_contact: bool
     is_colleague: bool
     cases: Sequence[HeldCase]
-    seat: members.SeatView | None
+    seat: SeatView | None
     erasure_id: str | None
 
     @property
@@ -48,8 +50,8 @@ class PersonEntry:
 
 def list_people(session: Session, act: Actor, *, member_id: str) -> list[PersonEntry]:
     """Return the company's people, with the signer of its next letter first. Only staff see requests."""
-    contact = get_contact(members.get_member(session, act, member_id=member_id))
-    seats = {address_key(seat.email): seat for seat in members.list_seats(session, act, member_id=member_id)}
+    contact = get_contact(get_member(session, act, member_id=member_id))
+    seats = {address_key(seat.email): seat for seat in list_seats(session, act, member_id=member_id)}
     colleagues = list_colleagues(session, [member_id]).get(member_id, [])
     cases = list_held_cases(session, member_id, act.at) if act.is_staff else []
     signer = find_company_signer(session, member_id)
@@ -96,6 +98,6 @@ def _list_requested(session: Session, act: Actor, member_id: str) -> Sequence[Re
     return list_signers(session, act, member_ids=list_company_ids(session, member_id))
 
 
-def _describe_user(seat: members.SeatView, language: str) -> CompanyPerson:
+def _describe_user(seat: SeatView, language: str) -> CompanyPerson:
     title = str(get_localized_text(seat.title, language)) if seat.title else ""
     return CompanyPerson(seat.email, seat.person_name, title, seat.language)

@@ -19,13 +19,14 @@ from portal.core.digest import digest_of
 from portal.core.errors import Conflict, NotFound, StaleDataError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
-from portal.correspondence import service as correspondence
+from portal.correspondence.inquiries import count_inquiries, reassign_inquiries
 from portal.drafting.discussion import policy
 from portal.evidence.offers import reassign_offers
-from portal.identity import service as identity
+from portal.identity.sso.providers import list_member_providers, move_providers
 from portal.members import member_merge as members_member_merge
-from portal.members import service as registry
+from portal.members.dto import MemberView
 from portal.members.merge_plan import MergePlan, combine_merge_plans
+from portal.members.registry.service import load_member
 from portal.signoffs import member_merge as signoffs_member_merge
 from portal.works import member_merge as works_member_merge
 
@@ -34,8 +35,8 @@ from portal.works import member_merge as works_member_merge
 class MergePreview:
     """The effect of merging the duplicate entry ``twin`` into ``kept``. ``moving`` is the combined plan."""
 
-    kept: registry.MemberView
-    twin: registry.MemberView
+    kept: MemberView
+    twin: MemberView
     moving: MergePlan
 
     @cached_property
@@ -54,7 +55,7 @@ def preview_member_merge(session: Session, act: Actor, *, kept_id: str, twin_id:
 
 
 def _build_preview(session: Session, act: Actor, kept_id: str, twin_id: str) -> MergePreview:
-    survivor, duplicate = registry.load_member(session, kept_id), registry.load_member(session, twin_id)
+    survivor, duplicate = load_member(session, kept_id), load_member(session, twin_id)
     ids = {"twin_id": twin_id, "kept_id": kept_id}
     registry_plan = members_member_merge.plan_registry_merge(session, **ids)
     if kept_id == twin_id:
@@ -77,12 +78,12 @@ def _build_preview(session: Session, act: Actor, kept_id: str, twin_id: str) -> 
 
 
 def _describe_sso_providers(session: Session, twin_id: str) -> Iterator[LazyMessage]:
-    for provider in identity.list_member_providers(session, twin_id):
+    for provider in list_member_providers(session, twin_id):
         yield msg("Single sign-on: %(name)s", name=provider.name)
 
 
 def _describe_inquiries(session: Session, twin_id: str) -> Iterator[LazyMessage]:
-    count = correspondence.count_inquiries(session, twin_id)
+    count = count_inquiries(session, twin_id)
     if count:
         yield msg_plural("%(n)s enquiry about AI output", "%(n)s enquiries about AI output", count)
 
@@ -114,8 +115,8 @@ def merge_members(session: Session, act: Actor, *, kept_id: str, twin_id: str, s
     ids = {"twin_id": twin_id, "kept_id": kept_id}
     member_merge.move_member(session, act, **ids)
     works_member_merge.move_member(session, act, **ids)
-    correspondence.reassign_inquiries(session, act, **ids)
+    reassign_inquiries(session, act, **ids)
     reassign_offers(session, **ids)
     policy.reassign_contributions(session, act, **ids)
-    identity.move_providers(session, act, member_id=twin_id, into_id=kept_id)
+    move_providers(session, act, member_id=twin_id, into_id=kept_id)
     members_member_merge.merge_entry(session, act, **ids)

@@ -19,9 +19,10 @@ from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.db import Base, Instant
-from portal.identity import service as identity
+from portal.identity.accounts import list_previous_emails
+from portal.identity.people.service import PersonView, get_people
 from portal.letters.privacy import list_press_mentions
-from portal.members import service as members
+from portal.members.seats.service import load_seat
 from portal.privacy.erasure import list_sign_on_signatures, preview_erasure
 from portal.privacy.inventory import PERSONAL_TABLES
 from portal.signoffs.requests.signer_fields import SIGNER_FIELDS
@@ -75,7 +76,7 @@ def export_personal_data(session: Session, act: Actor) -> Mapping[str, Any]:
     evidence (who, when, from where and how authenticated) but not the company's vote.
     """
     require_permission(act, Permission.own_account_use)
-    person = identity.get_people(session, [act.person_id or ""]).get(act.person_id or "")
+    person = get_people(session, [act.person_id or ""]).get(act.person_id or "")
     if person is None:
         raise NotFound
     return _collect_data(session, act, person)
@@ -94,12 +95,10 @@ def export_for_person(session: Session, act: Actor, *, person_id: str, shown: st
     return data if preview.has_account else {**data, "account": None}
 
 
-def _collect_data(session: Session, act: Actor, person: identity.PersonView) -> Mapping[str, Any]:
-    addresses = {
-        email.lower() for email in (person.email, *identity.list_previous_emails(session, person.id))
-    }
+def _collect_data(session: Session, act: Actor, person: PersonView) -> Mapping[str, Any]:
+    addresses = {email.lower() for email in (person.email, *list_previous_emails(session, person.id))}
     seat_rows = _select_rows(session, "seat", ("id",), lambda c: c.person_id == person.id)
-    seats = [members.load_seat(session, seat_id) for seat_id in sorted(row["id"] for row in seat_rows)]
+    seats = [load_seat(session, seat_id) for seat_id in sorted(row["id"] for row in seat_rows)]
     return {
         "format": "rensho/person/1",
         "made_at": act.at.isoformat(),
@@ -159,7 +158,7 @@ def _list_addressed_rows(session: Session, section: str, addresses: Collection[s
     return list(_select_rows(session, table, columns, lambda c: sa.func.lower(c[address]).in_(addresses)))
 
 
-def _list_signoff_evidence(session: Session, person: identity.PersonView) -> Iterator[dict[str, Any]]:
+def _list_signoff_evidence(session: Session, person: PersonView) -> Iterator[dict[str, Any]]:
     sign_ons = list_sign_on_signatures(session, person)
     for row in _select_rows(
         session, "signoff", ("id", "at", "act"), lambda c: (c.person_id == person.id) | c.id.in_(sign_ons)

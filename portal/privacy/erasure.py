@@ -23,11 +23,12 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.db import Base
-from portal.identity import service as identity
+from portal.identity.accounts import anonymize_account, disable_account, list_previous_emails
 from portal.identity.people.email_addresses import address_key
+from portal.identity.people.service import PersonView, find_person, get_people
 from portal.letters.privacy import erase_press_contacts, list_press_mentions
 from portal.members import privacy
-from portal.members import service as members
+from portal.members.seats.service import list_active_seats, list_person_seats
 from portal.notifications import mailer, outbox
 from portal.notifications.inbox import find_inbox_files
 from portal.privacy.inventory import (
@@ -61,7 +62,7 @@ class ErasurePreview:
     Unless ``has_account``, ``person`` is built from a signature request, an invitation or a list of signers.
     """
 
-    person: identity.PersonView
+    person: PersonView
     refusals: tuple[LazyMessage, ...]
     goes: tuple[LazyMessage, ...]
     stays: tuple[LazyMessage, ...]
@@ -96,13 +97,13 @@ def preview_erasure(session: Session, act: Actor, *, person_id: str) -> ErasureP
 
 def _find_person(
     session: Session, act: Actor, person_id: str, entries: Sequence[RequestedPerson]
-) -> tuple[identity.PersonView, bool]:
+) -> tuple[PersonView, bool]:
     """Return the person, and whether they have an account."""
     if entry := next((entry for entry in entries if entry.id == person_id), None):
-        if account := identity.find_person(session, entry.email):
+        if account := find_person(session, entry.email):
             return account, True
-        return identity.PersonView(entry.id, entry.email, entry.name, act.language, False, False), False
-    account = identity.get_people(session, [person_id]).get(person_id)
+        return PersonView(entry.id, entry.email, entry.name, act.language, False, False), False
+    account = get_people(session, [person_id]).get(person_id)
     if account is None or account.email == _get_placeholder_email(person_id):
         raise NotFound
     return account, True
@@ -118,11 +119,11 @@ def _count_rows(session: Session, table: str, column: str, person_id: str) -> in
     return session.scalar(query) or 0
 
 
-def _list_email_addresses(session: Session, person: identity.PersonView) -> frozenset[str]:
-    return identity.list_previous_emails(session, person.id) | {person.email}
+def _list_email_addresses(session: Session, person: PersonView) -> frozenset[str]:
+    return list_previous_emails(session, person.id) | {person.email}
 
 
-def list_sign_on_signatures(session: Session, person: identity.PersonView) -> list[str]:
+def list_sign_on_signatures(session: Session, person: PersonView) -> list[str]:
     """Return the ids of the person's sign-offs that name only an email address, and no account."""
     keys = set(map(address_key, _list_email_addresses(session, person)))
     return [
@@ -132,7 +133,7 @@ def list_sign_on_signatures(session: Session, person: identity.PersonView) -> li
     ]
 
 
-def _has_accepted_sign_on(session: Session, person: identity.PersonView) -> bool:
+def _has_accepted_sign_on(session: Session, person: PersonView) -> bool:
     """Return True if a receipt says that the person accepted it, under their current or an earlier name."""
     rows = Base.metadata.tables["signature_request"]
     sent = set(session.scalars(sa.select(rows.c.id).where(rows.c.sent_by == person.id)))
@@ -151,16 +152,14 @@ def _has_signed(session: Session, person_id: str) -> bool:
     )
 
 
-def _list_blockers(session: Session, act: Actor, person: identity.PersonView) -> Iterator[LazyMessage]:
+def _list_blockers(session: Session, act: Actor, person: PersonView) -> Iterator[LazyMessage]:
     if person.id == act.person_id:
         yield msg("You cannot erase your own account. Ask another administrator.")
-    elif members.list_person_seats(session, person.id):
+    elif list_person_seats(session, person.id):
         yield msg("Remove this user from all organisations before erasing the account.")
 
 
-def _describe_deleted_data(
-    session: Session, person: identity.PersonView, has_account: bool
-) -> Iterator[LazyMessage]:
+def _describe_deleted_data(session: Session, person: PersonView, has_account: bool) -> Iterator[LazyMessage]:
     if has_account:
         yield msg("Account details: name, email address, password, two-step verification and preferences")
     if count := sum(
@@ -197,9 +196,7 @@ def _describe_deleted_data(
         )
 
 
-def _describe_requests(
-    person: identity.PersonView, entries: Sequence[RequestedPerson]
-) -> Iterator[LazyMessage]:
+def _describe_requests(person: PersonView, entries: Sequence[RequestedPerson]) -> Iterator[LazyMessage]:
     if count := sum(entry.sent_at is not None for entry in entries):
         yield msg_plural(
             "Name and email address in %(n)s request (its links will stop working)",
@@ -212,7 +209,7 @@ def _describe_requests(
         yield msg("The name “%(name)s”, which was used with the same email address", name=name)
 
 
-def _describe_retained_data(session: Session, person: identity.PersonView) -> Iterator[LazyMessage]:
+def _describe_retained_data(session: Session, person: PersonView) -> Iterator[LazyMessage]:
     sign_ons = list_sign_on_signatures(session, person)
     linked = sum(_count_rows(session, table, column, person.id) for table, column in EVIDENCE_COLUMNS)
     if count := linked + len(sign_ons):
@@ -254,7 +251,7 @@ def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -
         raise Conflict(preview.refusals[0])
     person_id = preview.person.id
     if preview.has_account:
-        identity.disable_account(session, act, person_id=person_id)
+        disable_account(session, act, person_id=person_id)
     addresses = _list_email_addresses(session, preview.person)
     privacy.revoke_invitations_to(session, act, addresses)
     privacy.erase_person(
@@ -280,7 +277,7 @@ def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -
     return expire_task_files(session)
 
 
-def _anonymize_account(session: Session, person: identity.PersonView) -> None:
+def _anonymize_account(session: Session, person: PersonView) -> None:
     for table, person_column, name in NAME_COLUMNS:
         rows = Base.metadata.tables[table]
         session.execute(sa.update(rows).where(rows.c[person_column] == person.id).values({name: ERASED_NAME}))
@@ -290,7 +287,7 @@ def _anonymize_account(session: Session, person: identity.PersonView) -> None:
     for table in PERSONAL_TABLES:
         rows = Base.metadata.tables[table]
         session.execute(sa.delete(rows).where(rows.c.person_id == person.id))
-    identity.anonymize_account(
+    anonymize_account(
         session, person_id=person.id, name=ERASED_NAME, instead=_get_placeholder_email(person.id)
     )
 
@@ -309,10 +306,10 @@ def request_erasure(session: Session, act: Actor) -> None:
     first.
     """
     require_permission(act, Permission.own_account_use)
-    person = identity.get_people(session, [act.person_id or ""]).get(act.person_id or "")
+    person = get_people(session, [act.person_id or ""]).get(act.person_id or "")
     if person is None:
         raise NotFound
-    for seat in members.list_active_seats(session, None, Role.administrator):
+    for seat in list_active_seats(session, None, Role.administrator):
         outbox.enqueue_message(
             session,
             act,

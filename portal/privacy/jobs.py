@@ -10,8 +10,8 @@ from portal.core.actor import Actor
 from portal.jobs.registry import JobRegistry, Lane
 from portal.lib.storage.store import FileStore
 from portal.privacy import purge
-from portal.tasks import service as tasks
-from portal.works import service as works
+from portal.tasks.runner import clean_up_tasks, has_expired_tasks
+from portal.works.lists.uploads import clean_up_staged_rows
 
 
 def register_jobs(jobs: JobRegistry, temp_files: FileStore) -> None:
@@ -20,7 +20,7 @@ def register_jobs(jobs: JobRegistry, temp_files: FileStore) -> None:
         "errands.sweep",
         every=timedelta(hours=1),
         run=partial(_delete_temporary_data, temp_files),
-        due=lambda act: db.read(tasks.has_expired_tasks, act, kept=purge.read_retention_period("files")),
+        due=lambda act: db.read(has_expired_tasks, act, kept=purge.read_retention_period("files")),
     )
     jobs.add_periodic(
         Lane.slow,
@@ -32,8 +32,8 @@ def register_jobs(jobs: JobRegistry, temp_files: FileStore) -> None:
 
 
 def _delete_temporary_data(temp_files: FileStore, act: Actor) -> None:
-    tasks.clean_up_tasks(act, temp_files, kept=purge.read_retention_period("files"))
-    db.run(works.clean_up_staged_rows, act)
+    clean_up_tasks(act, temp_files, kept=purge.read_retention_period("files"))
+    db.run(clean_up_staged_rows, act)
 
 
 def _purge_personal_data(act: Actor) -> None:

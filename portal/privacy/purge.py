@@ -10,9 +10,9 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, system_actor
-from portal.identity import service as identity
+from portal.identity.cleanup import has_expired_identity_data, purge_identity_data
 from portal.members import privacy
-from portal.members import service as members
+from portal.members.registry.service import find_association
 from portal.notifications import outbox
 from portal.privacy.retention import CONFIGURABLE_RULES, get_retention_period
 from portal.signoffs.sign_on.lifecycle import has_expired_requests, purge_requests
@@ -20,7 +20,7 @@ from portal.signoffs.sign_on.lifecycle import has_expired_requests, purge_reques
 
 def get_retention_periods(session: Session, act: Actor) -> Mapping[str, timedelta]:
     """Return the association's retention periods, by the keys of `portal.privacy.retention`."""
-    association = members.find_association(session, act)
+    association = find_association(session, act)
     return {
         rule.key: get_retention_period(rule.key, association.settings if association else {})
         for rule in CONFIGURABLE_RULES
@@ -31,7 +31,7 @@ def has_expired_data(session: Session, act: Actor) -> bool:
     """Return True if there may be expired data. Cheap enough for an idle worker to poll."""
     retention = get_retention_periods(session, act)
     return (
-        identity.has_expired_identity_data(session, act, sessions_kept=retention["sessions"])
+        has_expired_identity_data(session, act, sessions_kept=retention["sessions"])
         or outbox.has_expired_messages(session, before=act.at - retention["mails"])
         or privacy.has_closed_invitations(session, before=act.at - retention["invitations"])
         or has_expired_requests(session, act, kept=retention["sign_on"])
@@ -42,7 +42,7 @@ def purge_expired_data(session: Session, act: Actor) -> Mapping[str, int]:
     """Delete expired data. Log and return the number of deleted items by retention key."""
     retention = get_retention_periods(session, act)
     counts = {
-        **identity.purge_identity_data(
+        **purge_identity_data(
             session, act, sessions_kept=retention["sessions"], events_kept=retention["account_events"]
         ),
         "mails": outbox.purge_expired_messages(session, before=act.at - retention["mails"]),

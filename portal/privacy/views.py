@@ -22,8 +22,8 @@ from portal.core.errors import (
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.lib.storage.pending_uploads import PendingUploadStore
-from portal.members import service as members
 from portal.members.people.signers import find_company_signer, is_company_signer
+from portal.members.registry.service import find_association, update_association_settings
 from portal.privacy import data_export, erasure, retention
 from portal.signoffs.requests.holders import list_companies_of
 from portal.web.access import public, route
@@ -41,7 +41,7 @@ log = logging.getLogger(__name__)
 def privacy() -> ResponseReturnValue:
     """Show which personal data is stored, why, and for how long."""
     act = current_actor()
-    association = db.read(members.find_association, act)
+    association = db.read(find_association, act)
     settings = association.settings if association else {}
     return render_template(
         "privacy/privacy.html",
@@ -69,7 +69,7 @@ def _build_periods_form() -> type[Form]:
 @route(bp, "/association/periods", Permission.association_edit, methods=["GET", "POST"])
 def periods() -> ResponseReturnValue:
     """Edit the retention periods that the law leaves to the association."""
-    association = db.read(members.find_association, current_actor())
+    association = db.read(find_association, current_actor())
     if association is None:
         raise NotFound(msg("The association’s name and address have not been entered yet."))
     current_days = {
@@ -83,7 +83,7 @@ def periods() -> ResponseReturnValue:
         new_days = {name: form[name].data for name in current_days}
         with form.catch_errors(Conflict):
             db.run(
-                members.update_association_settings,
+                update_association_settings,
                 current_actor(),
                 choices=new_days,
                 shown=form["shown"].data or "",

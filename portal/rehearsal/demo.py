@@ -15,7 +15,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.config import Settings
+from portal.campaigns.models import Stage
+from portal.campaigns.participation import answer_invitation
+from portal.config.settings import Settings
 from portal.core.actor import Actor, system_actor
 from portal.core.assurance import Assurance
 from portal.core.errors import PortalError
@@ -28,14 +30,27 @@ from portal.drafting.composition import brief as briefs
 from portal.drafting.discussion import comments, passages, proposals
 from portal.drafting.visibility import Audience
 from portal.drafting.wizard import examples
-from portal.identity import service as identity
+from portal.identity.accounts import has_second_factor
+from portal.identity.mfa.demo_authenticator import (
+    enrol_demo_authenticator,
+    has_published_password,
+    list_demo_codes,
+)
+from portal.identity.people.service import create_person, find_person, people_subquery
 from portal.letters.installation import Installation
-from portal.members import service as members
+from portal.members.dto import MemberView, SeatView
 from portal.members.invitations.contacts import invite_contacts
+from portal.members.invitations.service import has_pending_invitations, invite_person
+from portal.members.registry.service import create_member, find_association, update_association_settings
+from portal.members.registry.validation import MemberRow
+from portal.members.seats.service import add_seat
 from portal.rehearsal import demo_letter, scenario
 from portal.rehearsal.inputs import build_works_csv, load_example_association, load_example_screenshots
 from portal.signoffs import service as signoffs
-from portal.signoffs.quorum import evaluation
+from portal.signoffs.answers.service import submit_signoff
+from portal.signoffs.dto import RoundView
+from portal.signoffs.quorum.rules import parse_rule
+from portal.signoffs.rounds.opening import open_round
 
 STAFF_EMAIL: Final = "sakura@alliance.example"
 OFFICER_EMAIL: Final = "makoto@alliance.example"
@@ -100,7 +115,7 @@ def list_sign_in_users(session: Session, act: Actor) -> tuple[DemoUser, ...]:
     with_authenticator = _find_authenticator_emails(session, act)
     users = []
     for email, (role, description) in _SIGN_IN_USERS.items():
-        person = identity.find_person(session, email) if email in with_authenticator else None
+        person = find_person(session, email) if email in with_authenticator else None
         if person and not person.disabled and _has_demo_password(session, person.id):
             users.append(DemoUser(person.id, email, person.name, description, role))
     return tuple(users)
@@ -140,22 +155,22 @@ def _is_demo_installation(session: Session, act: Actor) -> bool:
         if email not in example_emails:
             return False
         # The demo authenticator derives from the secret key, so it is not recognised after a key change.
-        if identity.has_second_factor(session, person_id) and _has_demo_password(session, person_id):
+        if has_second_factor(session, person_id) and _has_demo_password(session, person_id):
             return True
     return False
 
 
 def _is_empty_installation(session: Session, act: Actor) -> bool:
     return (
-        members.find_association(session, act) is None
-        and session.scalar(sa.select(identity.people_subquery("people").c.id).limit(1)) is None
-        and not members.has_pending_invitations(session)
+        find_association(session, act) is None
+        and session.scalar(sa.select(people_subquery("people").c.id).limit(1)) is None
+        and not has_pending_invitations(session)
     )
 
 
 def _list_enabled_accounts(session: Session) -> list[tuple[str, str]]:
     """Return the ID and email address of each enabled account, oldest first."""
-    people = identity.people_subquery("people").c
+    people = people_subquery("people").c
     query = sa.select(people.id, people.email).where(~people.disabled).order_by(people.id)
     return list(session.execute(query))
 
@@ -166,11 +181,11 @@ def _list_example_emails() -> set[str]:
 
 
 def _find_authenticator_emails(session: Session, act: Actor) -> set[str]:
-    return {entry.email for entry in identity.list_demo_codes(session, act)}
+    return {entry.email for entry in list_demo_codes(session, act)}
 
 
 def _has_demo_password(session: Session, person_id: str) -> bool:
-    return identity.has_published_password(session, person_id, scenario.PASSWORD)
+    return has_published_password(session, person_id, scenario.PASSWORD)
 
 
 def create_demo_data(at: datetime, house: Installation, *, assurance: Assurance = Assurance.strict) -> str:
@@ -193,7 +208,7 @@ def create_demo_data(at: datetime, house: Installation, *, assurance: Assurance 
     system = system_actor(at - timedelta(days=20), "ja")
     staff_seats = _create_association(system, house, example)
     if assurance is not Assurance.strict:
-        db.run(members.update_association_settings, system, choices={"assurance": assurance}, shown="")
+        db.run(update_association_settings, system, choices={"assurance": assurance}, shown="")
     staff = scenario.actor_for_seat(staff_seats["staff"], at - timedelta(days=19))
     rows, signers = _create_members(staff, example)
     campaign = scenario.set_up_campaign(staff, brief, [row["id"] for row in rows], "gojuon")
@@ -211,7 +226,7 @@ def create_demo_data(at: datetime, house: Installation, *, assurance: Assurance 
         campaigns.move_stage,
         staff,
         campaign_id=campaign.id,
-        stage=campaigns.Stage.letter,
+        stage=Stage.letter,
         reason="個別の申入れに回答がないため。/ Single requests went unanswered.",
     )
     _invite_remaining_members(scenario.actor_for_seat(staff_seats["staff"], at - timedelta(days=2)), rows)
@@ -227,7 +242,7 @@ def create_demo_data(at: datetime, house: Installation, *, assurance: Assurance 
 
 def _create_association(
     system: Actor, installation: Installation, example: Mapping[str, Any]
-) -> dict[str, members.SeatView]:
+) -> dict[str, SeatView]:
     scenario.set_up_association(system, installation, example["association"])
     seats = {}
     for row in example["people"]:
@@ -238,22 +253,20 @@ def _create_association(
     return seats
 
 
-def _create_user(
-    act: Actor, member_id: str | None, row: Mapping[str, Any], roles: list[Role]
-) -> members.SeatView:
+def _create_user(act: Actor, member_id: str | None, row: Mapping[str, Any], roles: list[Role]) -> SeatView:
     """Create a user with the demo password and an authenticator app, and return their new seat."""
     language = "ja" if any(ord(char) > 0x2FFF for char in row["name"]) else "en"
     person = db.run(
-        identity.create_person,
+        create_person,
         act,
         email=row["email"],
         name=_format_name(row),
         language=language,
         password=scenario.PASSWORD,
     )
-    db.run(identity.enrol_demo_authenticator, act, person_id=person.id)
+    db.run(enrol_demo_authenticator, act, person_id=person.id)
     return db.run(
-        members.add_seat,
+        add_seat,
         act,
         person_id=person.id,
         member_id=member_id,
@@ -268,8 +281,8 @@ def _format_name(person: Mapping[str, str]) -> str:
     return f"{person['name']} ({person['latin_name']})" if "latin_name" in person else person["name"]
 
 
-def _create_member(staff: Actor, entry: Mapping[str, Any]) -> members.MemberView:
-    row = members.MemberRow(
+def _create_member(staff: Actor, entry: Mapping[str, Any]) -> MemberView:
+    row = MemberRow(
         names=entry["names"],
         reading=entry["reading"],
         category=entry["category"],
@@ -280,12 +293,12 @@ def _create_member(staff: Actor, entry: Mapping[str, Any]) -> members.MemberView
         contact_name=_format_name(entry["person"]),
         contact_title=entry["person"]["title"].get("en", ""),
     )
-    return db.run(members.create_member, staff, row=row, require_reading=False)
+    return db.run(create_member, staff, row=row, require_reading=False)
 
 
 def _create_members(
     staff: Actor, example: Mapping[str, Any]
-) -> tuple[list[dict[str, Any]], dict[str, members.SeatView]]:
+) -> tuple[list[dict[str, Any]], dict[str, SeatView]]:
     rows, seats = [], {}
     for entry in example["member"]:
         member = _create_member(staff, entry)
@@ -300,7 +313,7 @@ def _invite_remaining_members(staff: Actor, rows: list[dict[str, Any]]) -> None:
     for row in rows:
         if not row["person"]["name"]:
             db.run(
-                members.invite_person,
+                invite_person,
                 staff,
                 email=row["person"]["email"],
                 name="",
@@ -320,13 +333,11 @@ def _add_newcomers(at: datetime) -> None:
             db.run(invite_contacts, staff, member_ids=[member.id])
 
 
-def _join_campaign(
-    seat: members.SeatView | None, row: Mapping[str, Any], campaign_id: str, at: datetime
-) -> None:
+def _join_campaign(seat: SeatView | None, row: Mapping[str, Any], campaign_id: str, at: datetime) -> None:
     if seat is None or row["state"] not in _JOINED_STATES:
         return
     act = scenario.actor_for_seat(seat, at)
-    db.run(campaigns.answer_invitation, act, campaign_id=campaign_id, member_id=row["id"], join=True)
+    db.run(answer_invitation, act, campaign_id=campaign_id, member_id=row["id"], join=True)
     if row["state"] in _SUBMITTED_STATES:
         scenario.submit_works_file(
             scenario.actor_for_seat(seat, at + timedelta(hours=20)),
@@ -337,8 +348,8 @@ def _join_campaign(
 
 
 def _add_discussion(
-    seats: Mapping[str, members.SeatView],
-    staff: members.SeatView,
+    seats: Mapping[str, SeatView],
+    staff: SeatView,
     revision: drafting.RevisionView,
     at: datetime,
 ) -> None:
@@ -373,9 +384,9 @@ def _add_discussion(
     )
 
 
-def _open_round(staff: Actor, revision: drafting.RevisionView, at: datetime) -> signoffs.RoundView:
+def _open_round(staff: Actor, revision: drafting.RevisionView, at: datetime) -> RoundView:
     """Open a round that needs two thirds of the roll, including a publisher, and ends in eight days."""
-    rule = evaluation.parse_rule(
+    rule = parse_rule(
         {
             "kind": "all",
             "of": [
@@ -385,7 +396,7 @@ def _open_round(staff: Actor, revision: drafting.RevisionView, at: datetime) -> 
         }
     )
     return db.run(
-        signoffs.open_round,
+        open_round,
         staff,
         letter_id=revision.letter_id,
         rule=rule,
@@ -400,7 +411,7 @@ def _cast_vote(act: Actor, row: Mapping[str, Any], round_id: str) -> None:
         return
     ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
     db.run(
-        signoffs.submit_signoff,
+        submit_signoff,
         act,
         round_id=round_id,
         decision="decline",

@@ -15,25 +15,35 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
+from portal.campaigns.participation import answer_invitation
 from portal.core.actor import Actor, system_actor
 from portal.core.assurance import Assurance
 from portal.core.digest import hash_token
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.correspondence import service as correspondence
+from portal.correspondence.demand_status import Assessment
+from portal.correspondence.dto import ManualDelivery
+from portal.correspondence.models import DeliveryChannel
 from portal.drafting import tracked_requests
 from portal.drafting.imports.reader import ImportedLetter, import_text
 from portal.drafting.service import load_revision
 from portal.letters import service as letters
 from portal.letters.installation import Installation
-from portal.members import service as members
+from portal.members.dto import SeatView
+from portal.members.registry.logos import prepare_logo, set_member_logo
+from portal.members.registry.service import list_members, update_association_settings
+from portal.members.seats.service import list_active_seats
 from portal.rehearsal import scenario
 from portal.rehearsal.inputs import EXAMPLE, build_works_csv, load_example_association
 from portal.sending import service as sending
-from portal.signoffs import service as signoffs
+from portal.sending.drafts import create_letter
+from portal.sending.signers import Signer
 from portal.signoffs.consents import Naming
+from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.dto import RoundView
+from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.models import RequestState, SignOnLink, SignOnRequest
 from portal.tasks import service as tasks
@@ -48,7 +58,7 @@ _SIGNED_SLUGS: Final = ("yamazaki", "yoshida")
 def send_demo_letter(at: datetime) -> str:
     """Switch the demo to Standard assurance, send the letter shortly before *at*; return the round ID."""
     system = system_actor(at - timedelta(hours=3))
-    db.run(members.update_association_settings, system, choices={"assurance": Assurance.standard}, shown="")
+    db.run(update_association_settings, system, choices={"assurance": Assurance.standard}, shown="")
     pending = {_SIGNER_SLUG: (_SIGNER_NAME, SIGNER_EMAIL)}
     return _collect_signatures(at, "joint-letter.md", "Paper Kite Store, Inc.", pending)
 
@@ -67,12 +77,12 @@ def _collect_signatures(
     """
     system = system_actor(at - timedelta(hours=3))
     staff = scenario.actor_for_seat(db.read(find_seat, system, None, Role.case_manager), system.at)
-    companies = {member.slug: member for member in db.read(members.list_members, staff)}
+    companies = {member.slug: member for member in db.read(list_members, staff)}
     seats = {slug: db.read(find_seat, staff, companies[slug].id, Role.signatory) for slug in _SIGNED_SLUGS}
     people = {slug: (seat.person_name, seat.email) for slug, seat in seats.items()}
     people.update(pending)
     letter = db.run(
-        sending.create_letter,
+        create_letter,
         staff,
         addressee={"names": {"en": recipient}},
         imported=import_text((EXAMPLE / file_name).read_text("utf-8"), "en", markdown=True),
@@ -82,7 +92,7 @@ def _collect_signatures(
         staff,
         letter_id=letter.id,
         signers=[
-            sending.Signer(companies[slug].names["en"], name, email, companies[slug].id)
+            Signer(companies[slug].names["en"], name, email, companies[slug].id)
             for slug, (name, email) in people.items()
         ],
         rule="unanimity",
@@ -93,7 +103,7 @@ def _collect_signatures(
     for slug, seat in seats.items():
         signer = scenario.actor_for_seat(seat, at - timedelta(hours=1))
         db.run(
-            campaigns.answer_invitation,
+            answer_invitation,
             signer,
             campaign_id=round_.campaign_id,
             member_id=companies[slug].id,
@@ -103,9 +113,9 @@ def _collect_signatures(
     return round_.id
 
 
-def find_seat(session: Session, _act: Actor, member_id: str | None, role: Role) -> members.SeatView:
+def find_seat(session: Session, _act: Actor, member_id: str | None, role: Role) -> SeatView:
     """Return the first user with *role* at a member, or at the association if *member_id* is None."""
-    return members.list_active_seats(session, member_id, role)[0]
+    return list_active_seats(session, member_id, role)[0]
 
 
 _PUBLIC_SLUGS: Final = ("takahashi", "yamazaki", "yoshida", "ginga", "midori", "northlight")
@@ -126,25 +136,25 @@ def publish_demo_letter(at: datetime, house: Installation) -> None:
     now, at = at, min(at, max(at - timedelta(days=10), house.sealer.not_before))
     system = system_actor(at - timedelta(hours=2))
     staff = scenario.actor_for_seat(db.read(find_seat, system, None, Role.case_manager), system.at)
-    companies = {member.slug: member for member in db.read(members.list_members, staff)}
+    companies = {member.slug: member for member in db.read(list_members, staff)}
     seats = {
         slug: db.read(find_seat, staff, companies[slug].id, Role.signatory)
         for slug in (*_PUBLIC_SLUGS, _UNNAMED_SLUG)
     }
     signers = [
-        sending.Signer(companies[slug].names["en"], seat.person_name, seat.email, seat.member_id)
+        Signer(companies[slug].names["en"], seat.person_name, seat.email, seat.member_id)
         for slug, seat in seats.items()
     ]
     round_ = _send_letter_to_publish(staff, signers)
     for row in load_example_association()["member"]:
         if seat := seats.get(row["slug"]):
             _sign_letter(scenario.actor_for_seat(seat, at - timedelta(hours=1)), round_, row, house)
-    officers = db.fetch(members.list_active_seats, None, Role.officer)
+    officers = db.fetch(list_active_seats, None, Role.officer)
     officer = scenario.actor_for_seat(next(seat for seat in officers if seat.roles == {Role.officer}), at)
     staff = scenario.actor_for_seat(db.read(find_seat, system, None, Role.case_manager), at)
-    db.run(signoffs.close_round, staff, round_id=round_.id)
+    db.run(close_round, staff, round_id=round_.id)
     db.run(
-        signoffs.countersign_letter,
+        countersign_letter,
         officer,
         round_id=round_.id,
         revision_digest=round_.revision_digest,
@@ -169,8 +179,8 @@ def _record_dispute(
         for request in tracked_requests.list_requests(session, view.letter_id, document, day)
     ]
     tracked_requests.save_requests(session, act, letter_id=view.letter_id, requests=requests)
-    sent = correspondence.ManualDelivery(
-        correspondence.DeliveryChannel.courier,
+    sent = ManualDelivery(
+        DeliveryChannel.courier,
         "Driftwood Stream Ltd",
         min(act.at, sent_at + timedelta(hours=1)),
     )
@@ -182,15 +192,15 @@ def _record_dispute(
         received_at=min(act.at, sent_at + timedelta(days=5)),
         from_text="Mr Halloran, Driftwood Stream Ltd",
         summary="The listed copies have been removed. Driftwood Stream will not filter new uploads.",
-        assessed=dict(enumerate(map(correspondence.Assessment, ("met", "refused", "unanswered")), start=1)),
+        assessed=dict(enumerate(map(Assessment, ("met", "refused", "unanswered")), start=1)),
     )
 
 
-def _send_letter_to_publish(staff: Actor, signers: list[sending.Signer]) -> signoffs.RoundView:
+def _send_letter_to_publish(staff: Actor, signers: list[Signer]) -> RoundView:
     sources = {code: (EXAMPLE / f"published-letter.{code}.md").read_text("utf-8") for code in ("en", "ja")}
     texts = {code: import_text(text, code, markdown=True).texts[code] for code, text in sources.items()}
     letter = db.run(
-        sending.create_letter,
+        create_letter,
         staff,
         addressee={"names": {"en": "Driftwood Stream Ltd"}},
         imported=ImportedLetter(texts),
@@ -203,21 +213,21 @@ def _send_letter_to_publish(staff: Actor, signers: list[sending.Signer]) -> sign
         signers=signers,
         rule="unanimity",
         deadline=staff.at + timedelta(days=7),
-        letter_options=campaigns.LetterOptions(signatories=campaigns.SignatoryStyle.logos, contact=_CONTACT),
+        letter_options=LetterOptions(signatories=SignatoryStyle.logos, contact=_CONTACT),
     )
 
 
 def _sign_letter(
     signer: Actor,
-    round_: signoffs.RoundView,
+    round_: RoundView,
     row: Mapping[str, Any],
     installation: Installation,
 ) -> None:
     assert signer.member_id is not None
     campaign_id, member_id = round_.campaign_id, signer.member_id
-    db.run(campaigns.answer_invitation, signer, campaign_id=campaign_id, member_id=member_id, join=True)
-    logo = members.prepare_logo((EXAMPLE / "logos" / f"{row['slug']}.png").read_bytes())
-    db.run(members.set_member_logo, signer, member_id=member_id, png=logo, files=installation.files)
+    db.run(answer_invitation, signer, campaign_id=campaign_id, member_id=member_id, join=True)
+    logo = prepare_logo((EXAMPLE / "logos" / f"{row['slug']}.png").read_bytes())
+    db.run(set_member_logo, signer, member_id=member_id, png=logo, files=installation.files)
     scenario.submit_works_file(signer, campaign_id, build_works_csv(row["works"]), "works.csv")
     naming, listing = ("unnamed", "withheld") if row["slug"] == _UNNAMED_SLUG else ("public", "public")
     scenario.approve_round(signer, round_.id, naming=naming, listing=listing)

@@ -13,8 +13,8 @@ from dataclasses import replace
 from datetime import date
 from typing import Final
 
-from portal.campaigns.service import LetterOptions, SignatoryStyle
-from portal.config import ROOT
+from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
+from portal.config.settings import ROOT
 from portal.core.errors import ValidationError
 from portal.document.document import Document
 from portal.document.plain_text import parse_source

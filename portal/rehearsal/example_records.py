@@ -9,7 +9,7 @@ from functools import cache
 from itertools import zip_longest
 from typing import Any, Final
 
-from portal.campaigns.service import LetterOptions
+from portal.campaigns.letter_options import LetterOptions
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.dates import get_babel_locale
@@ -23,8 +23,8 @@ from portal.letters.record import schema as records
 from portal.letters.record.presentation import describe_presentation
 from portal.lib.pdf.images import describe_image
 from portal.members import names
+from portal.members.dto import RollMember
 from portal.members.names import OrderRule
-from portal.members.service import RollMember
 from portal.rehearsal.inputs import EXAMPLE, load_example_association, load_example_screenshots
 from portal.signoffs.consents import get_consent_texts
 from portal.signoffs.quorum import rules

@@ -15,7 +15,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 from unicodedata import normalize
 
-from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions, SignatoryStyle, parse_letter_options
+from portal.campaigns.recipients import list_recipient_errors
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.document.document import MAX_SUBJECT, BlockKind
@@ -27,10 +28,12 @@ from portal.drafting.imports.addressees import detect_addressee
 from portal.drafting.imports.service import set_subject
 from portal.drafting.wizard import examples
 from portal.lib.pdf.text.font_fallback import are_chars_printable, require_renderable
-from portal.members import service as members
+from portal.members.registry.logos import prepare_logo
+from portal.members.registry.spreadsheet import ParsedMembersFile, read_members_csv
 from portal.rehearsal.import_notices import describe_import, describe_letter, prefix_with_path
 from portal.sending.drafts import build_default_title
-from portal.signoffs.quorum import evaluation
+from portal.signoffs.quorum.rules import bind_members, parse_rule, parse_rule_file
+from portal.table_imports.spreadsheets.table import ReadError
 from portal.table_imports.tables.report import ImportReport
 from portal.works.fields.columns import TITLE_FIELDS, WorkField
 from portal.works.formats import spreadsheet
@@ -67,14 +70,14 @@ class RehearsalInput:
 
     facts: briefs.Brief
     rule: dict[str, Any]
-    registry: members.ParsedMembersFile
+    registry: ParsedMembersFile
     lists: dict[str, Path] | None
     approve: int | None
     order: str
     addressee: Mapping[str, Any] | None = None
     letter: ImportedLetter | None = None
     logos: Mapping[str, bytes] = field(default_factory=dict)
-    options: campaigns.LetterOptions = field(default_factory=campaigns.LetterOptions)
+    options: LetterOptions = field(default_factory=LetterOptions)
     notices: Sequence[LazyMessage] = ()
     parsed_lists: dict[str, ParsedList] = field(default_factory=dict)
     """The content of ``lists``. The rehearsal removes each entry once it is submitted, to free memory."""
@@ -122,7 +125,7 @@ def read_rehearsal_input(
     style = signatories or (letter_options.signatories.value if logos is None else "logos")
     published = None if check_against is None else _read_published_list(check_against, works_folder)
     letter_options = replace(
-        letter_options, signatories=campaigns.SignatoryStyle(style), cites_list=published is not None
+        letter_options, signatories=SignatoryStyle(style), cites_list=published is not None
     )
     images = {} if logos is None else _read_logos(logos, codes)
     return RehearsalInput(
@@ -145,7 +148,7 @@ def read_rehearsal_input(
 def build_addressee(recipients: Sequence[str]) -> dict[str, Any]:
     """Return a campaign's addressee for one or more lines of text. Raises `ValidationError`."""
     lines = [" ".join(line.split()) for line in recipients]
-    messages = [error.sentence for error in campaigns.list_recipient_errors({"recipients": lines})]
+    messages = [error.sentence for error in list_recipient_errors({"recipients": lines})]
     if not all(lines):
         messages.append(msg("Enter the recipient’s name."))
     if messages:
@@ -200,12 +203,12 @@ def _read_bytes(path: Path) -> bytes:
 # --- Brief and quorum rule ---
 
 
-def _read_options(path: Path | None) -> campaigns.LetterOptions:
+def _read_options(path: Path | None) -> LetterOptions:
     if path is None:
-        return campaigns.LetterOptions()
+        return LetterOptions()
     _text, value = parse_toml(_read_bytes(path), str(path), MAX_OPTIONS_BYTES)
     try:
-        return campaigns.parse_letter_options(value)
+        return parse_letter_options(value)
     except ValidationError as error:
         problems = [
             FieldError(f"{path}, {str(problem.where).replace('contact_', 'contact.')}", problem.sentence)
@@ -273,11 +276,11 @@ def _read_quorum_rule(text: str, codes: list[str]) -> dict[str, Any]:
     invalid = msg("The quorum rule is invalid. The rehearsal was not run.")
     data = _read_bytes(path) if is_file else b""
     try:
-        rule = evaluation.parse_rule_file(data, str(path)) if is_file else evaluation.parse_rule(text)
+        rule = parse_rule_file(data, str(path)) if is_file else parse_rule(text)
     except ValidationError as error:
         raise ValidationError(error.problems, invalid) from error
     try:
-        evaluation.bind_members(rule, {code: code for code in codes})
+        bind_members(rule, {code: code for code in codes})
     except ValidationError as error:
         problems = [
             FieldError(f"{path}, {problem.where}" if is_file else problem.where, problem.sentence)
@@ -300,14 +303,14 @@ def _read_published_list(path: Path, works_folder: Path | None) -> tuple[Path, b
     data = _read_bytes(path)
     try:
         scan_list([path], [])
-    except spreadsheet.ReadError as error:
+    except ReadError as error:
         raise _build_input_error(path, error.sentence) from error
     return path, data
 
 
-def _read_members(path: Path, *, needs_codes: bool) -> members.ParsedMembersFile:
+def _read_members(path: Path, *, needs_codes: bool) -> ParsedMembersFile:
     """Read the members table. Unless *needs_codes* is true, a member without a code is given one."""
-    result = members.read_members_csv(_read_bytes(path))
+    result = read_members_csv(_read_bytes(path))
     problems = [FieldError(f"{path}, {problem.where}", problem.sentence) for problem in result.problems]
     for row, line in zip(result.rows, result.lines, strict=True):
         if needs_codes and not row.slug:
@@ -334,7 +337,7 @@ def _read_logos(folder: Path, codes: list[str]) -> dict[str, bytes]:
     for path in sorted(path for path in folder.iterdir() if path.stem in codes):
         data = _read_bytes(path)
         try:
-            logos[path.stem] = members.prepare_logo(data)
+            logos[path.stem] = prepare_logo(data)
         except ValidationError as error:
             raise _build_input_error(path, error.problems[0].sentence) from error
     if not logos:
@@ -368,7 +371,7 @@ def _read_works_lists(folder: Path, codes: list[str]) -> tuple[dict[str, ParsedL
         data = _read_bytes(path)
         try:
             result = spreadsheet.read_works_file(data)
-        except spreadsheet.ReadError as error:
+        except ReadError as error:
             where = f"{path}, line {error.line}, column {error.column}" if error.line else str(path)
             problems.append(FieldError(where, error.sentence))
             continue

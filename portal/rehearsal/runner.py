@@ -19,7 +19,8 @@ from sqlalchemy.orm import configure_mappers
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.config import Settings
+from portal.campaigns.participation import answer_invitation
+from portal.config.settings import Settings
 from portal.core.actor import Actor, system_actor
 from portal.core.digest import canonical_json
 from portal.core.errors import Conflict, PortalError
@@ -28,7 +29,7 @@ from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.imports.service import create_imported_letter, drop_removal_notice
 from portal.drafting.readiness.signatory_checks import check_typed_signatories
-from portal.identity import service as identity
+from portal.identity.people.passwords import share_password_hash
 from portal.jobs.worker import Worker
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
@@ -36,17 +37,23 @@ from portal.letters.installation import Installation, open_installation
 from portal.letters.preflight.findings import PASSAGE
 from portal.letters.preflight.service import check_round
 from portal.letters.verification import service as verification
-from portal.members import service as members
+from portal.members.dto import SeatView
 from portal.members.registry.branding import load_branding
+from portal.members.registry.logos import set_member_logo
+from portal.members.registry.service import create_member
+from portal.members.registry.spreadsheet import ParsedMembersFile
 from portal.notifications import delivery, mailer
 from portal.rehearsal import inputs, output, scenario, schema
 from portal.rehearsal.edition_verifier import EditionVerifier
 from portal.rehearsal.import_notices import prefix_with_path
 from portal.rehearsal.inputs import ParsedList, RehearsalInput
 from portal.rehearsal.progress import ProgressReporter
-from portal.signoffs import service as signoffs
 from portal.signoffs.countersigning import signatures
-from portal.signoffs.quorum import evaluation
+from portal.signoffs.countersigning.service import countersign_letter
+from portal.signoffs.quorum.rules import bind_members
+from portal.signoffs.rounds.closing import close_round
+from portal.signoffs.rounds.opening import open_round
+from portal.signoffs.tally import get_verdict
 from portal.tasks.service import list_own_tasks
 from portal.works.published_lists import service as published_lists
 
@@ -62,9 +69,9 @@ class _RehearsalContext:
     house: Installation
     worker: Worker
     report: ProgressReporter
-    staff_seat: members.SeatView
-    officer_seat: members.SeatView
-    seats: dict[str, members.SeatView] = field(default_factory=dict)
+    staff_seat: SeatView
+    officer_seat: SeatView
+    seats: dict[str, SeatView] = field(default_factory=dict)
 
     def staff(self) -> Actor:
         return scenario.actor_for_seat(self.staff_seat, datetime.now(UTC))
@@ -149,7 +156,7 @@ def _rehearse(
             try:
                 # The sandboxes load one after the other, so that they need only one spare core.
                 verifier.prepare_sandbox()
-                with identity.share_password_hash(scenario.PASSWORD):
+                with share_password_hash(scenario.PASSWORD):
                     context = _create_context(installation.result(), signature.result(), make_worker, report)
                     member_ids = _create_members(context, rehearsal_input.registry)
                 round_id, letter_id = _run_campaign(context, rehearsal_input, member_ids)
@@ -265,13 +272,13 @@ def _create_context(
     return context
 
 
-def _create_members(context: _RehearsalContext, registry: members.ParsedMembersFile) -> dict[str, str]:
+def _create_members(context: _RehearsalContext, registry: ParsedMembersFile) -> dict[str, str]:
     """Create the members, each with a signatory who accepts an emailed invitation. Return IDs by code."""
     ids, people = {}, []
     with context.report.phase(msg("Members and invitations"), len(registry.rows)) as step:
         for number, row in enumerate(registry.rows, 1):
             code = row.slug or ""
-            ids[code] = db.run(members.create_member, context.staff(), row=row, require_reading=False).id
+            ids[code] = db.run(create_member, context.staff(), row=row, require_reading=False).id
             person = scenario.SimulatedUser(
                 name=f"Signatory of {code}",
                 email=row.contact_email or f"signatory-{number}@members.example",
@@ -354,7 +361,7 @@ def _check_against_list(context: _RehearsalContext, campaign_id: str, path: Path
 def _upload_logos(context: _RehearsalContext, logos: Mapping[str, bytes], member_ids: dict[str, str]) -> None:
     for code, png in logos.items():
         act = context.member(member_ids[code])
-        db.run(members.set_member_logo, act, member_id=member_ids[code], png=png, files=context.house.files)
+        db.run(set_member_logo, act, member_id=member_ids[code], png=png, files=context.house.files)
 
 
 def _run_campaign(
@@ -368,17 +375,17 @@ def _run_campaign(
     _upload_logos(context, rehearsal_input.logos, member_ids)
     for member_id in member_ids.values():
         act = context.member(member_id)
-        db.run(campaigns.answer_invitation, act, campaign_id=campaign_id, member_id=member_id, join=True)
+        db.run(answer_invitation, act, campaign_id=campaign_id, member_id=member_id, join=True)
     if rehearsal_input.lists is not None:
         _submit_works_lists(context, campaign_id, rehearsal_input.parsed_lists, member_ids)
     if rehearsal_input.published_list is not None:
         _check_against_list(context, campaign_id, *rehearsal_input.published_list)
     staff = context.staff()
     round_ = db.run(
-        signoffs.open_round,
+        open_round,
         staff,
         letter_id=revision.letter_id,
-        rule=evaluation.bind_members(rehearsal_input.rule, member_ids),
+        rule=bind_members(rehearsal_input.rule, member_ids),
         deadline=staff.at + timedelta(days=14),
     )
     approving = list(member_ids.values())[: rehearsal_input.approve]
@@ -406,16 +413,16 @@ def _close_and_issue(context: _RehearsalContext, round_id: str, letter_id: str) 
 
     Raises `Conflict` if the quorum is not met or a text cannot be printed.
     """
-    verdict = db.fetch(signoffs.get_verdict, round_id, datetime.now(UTC))
+    verdict = db.fetch(get_verdict, round_id, datetime.now(UTC))
     if not verdict.reached:
         context.report.table()
         missing = join_messages(verdict.missing)
         raise Conflict(msg("Quorum not met, so no letter was issued. Still needed: %(what)s", what=missing))
     with context.report.phase(msg("Countersigning, issuing and sealing"), 3) as step:
-        round_ = db.run(signoffs.close_round, context.staff(), round_id=round_id)
+        round_ = db.run(close_round, context.staff(), round_id=round_id)
         step()
         db.run(
-            signoffs.countersign_letter,
+            countersign_letter,
             context.officer(),
             round_id=round_id,
             revision_digest=round_.revision_digest,

@@ -17,6 +17,7 @@ from typing import Any, cast
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import invite_members
 from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.digest import canonical_json
 from portal.core.ids import new_id
@@ -31,15 +32,25 @@ from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.letters.installation import Installation
 from portal.letters.issuance import service as issuance
-from portal.members import service as members
+from portal.members.dto import SeatView
+from portal.members.invitations.answers import accept_invitation
+from portal.members.invitations.service import invite_person
+from portal.members.registry.service import set_association
+from portal.members.seats.service import load_seat
 from portal.notifications import headers
 from portal.rehearsal import inputs
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.entry import build_own_entry
+from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.countersigning import signatures
-from portal.works import service as works
-from portal.works.formats.spreadsheet import ReadResult
+from portal.signoffs.dto import ReceiptView
+from portal.signoffs.receipts.document import DisplayedDigests
+from portal.works.dto import SubmissionView
+from portal.works.formats.spreadsheet import ReadResult, read_works_file
+from portal.works.lists.uploads import confirm_upload, save_upload
 from portal.works.published_lists.tasks import ListUpload, enqueue_check
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.service import submit_list
 
 PASSWORD = "lanterns over a quiet harbour"  # noqa: S105 - for fictional users in temporary installations
 USER_AGENT = "Rensho rehearsal"
@@ -57,7 +68,7 @@ class SimulatedUser:
     language: str = "ja"
 
 
-def actor_for_seat(seat: members.SeatView, at: datetime) -> Actor:
+def actor_for_seat(seat: SeatView, at: datetime) -> Actor:
     """Return an actor for the user in *seat*, with a step-up proof that is valid for any action."""
     return Actor(
         at=at,
@@ -83,7 +94,7 @@ def invite_and_accept(
     inviter: Actor,
     people: Sequence[tuple[str | None, SimulatedUser]],
     step: Callable[[], None] = lambda: None,
-) -> list[members.SeatView]:
+) -> list[SeatView]:
     """Invite users by email, accept each invitation, and return their seats in order.
 
     *people* holds pairs of a member ID (None for the association) and a user. A duplicate email address is
@@ -92,7 +103,7 @@ def invite_and_accept(
     names: dict[str, str] = {}
     for member_id, person in people:
         db.run(
-            members.invite_person,
+            invite_person,
             inviter,
             email=person.email,
             # An existing account keeps its name, and signing authority is verified for that name only.
@@ -104,7 +115,7 @@ def invite_and_accept(
             authority=" / ".join(person.title.values()),
         )
     worker.drain(inviter.at)
-    tokens, person_ids, seats = _read_invitation_tokens(outbox), dict[str, str](), list[members.SeatView]()
+    tokens, person_ids, seats = _read_invitation_tokens(outbox), dict[str, str](), list[SeatView]()
     for _, person in people:
         address = person.email.casefold()
         act = replace(
@@ -115,14 +126,14 @@ def invite_and_accept(
             user_agent=USER_AGENT,
         )
         accepted = db.run(
-            members.accept_invitation,
+            accept_invitation,
             act,
             token=tokens[address].pop(0),
             name=person.name,
             password=PASSWORD,
         )
         person_ids[address] = accepted.person_id
-        seats.append(db.fetch(members.load_seat, accepted.seat_id))
+        seats.append(db.fetch(load_seat, accepted.seat_id))
         step()
     return seats
 
@@ -187,14 +198,14 @@ def start_campaign(
         order_rule=order,
         collects_works=collects_works,
     )
-    db.run(campaigns.invite_members, staff, campaign_id=campaign.id, member_ids=member_ids)
+    db.run(invite_members, staff, campaign_id=campaign.id, member_ids=member_ids)
     return campaign
 
 
 def set_up_association(act: Actor, house: Installation, association: Mapping[str, Any]) -> None:
     """Set up the example association (`inputs.load_example_association`) and its letterhead."""
     db.run(
-        members.set_association,
+        set_association,
         act,
         names=association["names"],
         code=association["code"],
@@ -262,7 +273,7 @@ def publish_working_copy(staff: Actor, letter_id: str, note: str) -> drafting.Re
 
 def submit_works_file(
     act: Actor, campaign_id: str, data: bytes, file_name: str, *, result: ReadResult | None = None
-) -> works.SubmissionView:
+) -> SubmissionView:
     """Upload a works list, confirm the preview and submit it. Pass *result* if *data* is already parsed.
 
     Raises `portal.works.formats.spreadsheet.ReadError`.
@@ -270,16 +281,16 @@ def submit_works_file(
     assert act.member_id is not None
     member_id = act.member_id
     upload = db.run(
-        works.save_upload,
+        save_upload,
         act,
         campaign_id=campaign_id,
         member_id=member_id,
         file_name=file_name,
         data=data,
-        result=works.read_works_file(data) if result is None else result,
+        result=read_works_file(data) if result is None else result,
     )
-    db.run(works.confirm_upload, act, campaign_id=campaign_id, member_id=member_id, shown=upload.id)
-    return db.run(works.submit_list, act, campaign_id=campaign_id, member_id=member_id, consent="public")
+    db.run(confirm_upload, act, campaign_id=campaign_id, member_id=member_id, shown=upload.id)
+    return db.run(submit_list, act, campaign_id=campaign_id, member_id=member_id, consent="public")
 
 
 def enqueue_list_check(
@@ -292,12 +303,12 @@ def enqueue_list_check(
 
 def approve_round(
     act: Actor, round_id: str, *, naming: str = "public", listing: str = "public"
-) -> signoffs.ReceiptView:
+) -> ReceiptView:
     """Sign off the round's revision, with the digests that the page would display."""
     ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
     consents = {"text": True, "mandate": True, "naming": naming, "listing": listing, "corrections": True}
     return db.run(
-        signoffs.submit_signoff,
+        submit_signoff,
         act,
         round_id=round_id,
         decision="approve",
@@ -308,15 +319,13 @@ def approve_round(
     )
 
 
-def get_displayed_digests(ballot: signoffs.MemberBallot, act: Actor) -> signoffs.DisplayedDigests:
+def get_displayed_digests(ballot: signoffs.MemberBallot, act: Actor) -> DisplayedDigests:
     """Return the digests that the sign-off page would display."""
     submission = db.read(
-        lambda session, _act: works.get_latest_submission(
-            session, ballot.round.campaign_id, ballot.line.member_id
-        ),
+        lambda session, _act: get_latest_submission(session, ballot.round.campaign_id, ballot.line.member_id),
         act,
     )
-    return signoffs.DisplayedDigests(
+    return DisplayedDigests(
         revision=ballot.round.revision_digest,
         submission=submission.digest if submission else None,
         consents=ballot.round.consent_digest,

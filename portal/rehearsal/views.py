@@ -16,7 +16,11 @@ from wtforms import HiddenField
 
 from portal import db
 from portal.core.errors import NotFound
-from portal.identity import service as identity
+from portal.identity.login import service as login
+from portal.identity.login.service import SecondStep, complete_second_step
+from portal.identity.mfa.demo_authenticator import issue_demo_code
+from portal.identity.mfa.verification import SubmittedCredentials
+from portal.identity.people.service import choose_language
 from portal.identity.views.login import finish_sign_in
 from portal.letters import service as letters
 from portal.letters.dto import PublicLetter
@@ -91,14 +95,12 @@ def sign_in() -> ResponseReturnValue:
     if user is None:
         raise NotFound
     act = current_actor()
-    result = identity.sign_in(act, email=user.email, password=scenario.PASSWORD)
-    if isinstance(result, identity.SecondStep):
-        code = db.run(identity.issue_demo_code, act, person_id=user.id)
-        result = identity.complete_second_step(
-            act, token=result.token, answer=identity.SubmittedCredentials(code=code)
-        )
+    result = login.sign_in(act, email=user.email, password=scenario.PASSWORD)
+    if isinstance(result, SecondStep):
+        code = db.run(issue_demo_code, act, person_id=user.id)
+        result = complete_second_step(act, token=result.token, answer=SubmittedCredentials(code=code))
     # Stay in the language of the sign-in page: the demo accounts are created with Japanese.
-    db.run(identity.choose_language, replace(act, person_id=user.id), language=act.language)
+    db.run(choose_language, replace(act, person_id=user.id), language=act.language)
     response = finish_sign_in(replace(result, language=act.language), DemoSignInForm())
     session[_SIGNED_IN_BY_BUTTON] = True  # Set last: the call above clears the cookie.
     return response

@@ -9,8 +9,8 @@ from datetime import datetime
 
 from sqlalchemy.orm import Session
 
-from portal.campaigns import service as campaigns
-from portal.campaigns.service import CampaignView, Participant
+from portal.campaigns.participation import Participant, list_participants
+from portal.campaigns.service import CampaignView
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.correspondence import service as correspondence
@@ -18,10 +18,12 @@ from portal.correspondence.chronology import iter_letter_events
 from portal.drafting import service as drafting
 from portal.letters import timeline
 from portal.letters.timeline import CampaignEvent
-from portal.members import service as members
+from portal.members.dto import RollMember
 from portal.members.member_merge import map_merged_ids
+from portal.members.registry.service import roll_members
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
+from portal.signoffs.dto import RoundView
 from portal.signoffs.quorum.evaluation import Verdict
 from portal.status import progress
 from portal.status.answers import LastAnswer, list_last_answers
@@ -51,7 +53,7 @@ class VoteStats:
     On Reports, ``approvals`` continues after issue, and ``asked`` includes the members that were asked late.
     """
 
-    round: signoffs.RoundView
+    round: RoundView
     verdict: Verdict
     best: Verdict
     approvals: tuple[tuple[datetime, int], ...]
@@ -87,10 +89,10 @@ def collect_campaign_stats(session: Session, act: Actor, campaign_id: str) -> Ca
     campaign, everyone = status.campaign, list_last_answers(session, act, status)
     answers = [answer for answer in everyone if not answer.line.is_supporter]
     rounds = signoffs.list_campaign_rounds(session, act, campaign_id=campaign_id)
-    participants = campaigns.list_participants(session, campaign_id)
+    participants = list_participants(session, campaign_id)
     registry = {
         member.member_id: member
-        for member in members.roll_members(session, [member.member_id for member in participants])
+        for member in roll_members(session, [member.member_id for member in participants])
     }
     country_counts = Counter(
         registry[participant.member_id].country
@@ -111,7 +113,7 @@ def collect_campaign_stats(session: Session, act: Actor, campaign_id: str) -> Ca
     )
 
 
-def get_vote_stats(session: Session, act: Actor, round_: signoffs.RoundView) -> VoteStats:
+def get_vote_stats(session: Session, act: Actor, round_: RoundView) -> VoteStats:
     """Return a round's tally and its approvals over time. The caller must check access."""
     _, best_case = tally.evaluate_prospects(session, round_.id, act.at)
     verdict = tally.get_displayed_verdict(session, round_, act.at)
@@ -135,7 +137,7 @@ def _add_late_changes(vote: VoteStats, answers: Sequence[LastAnswer]) -> VoteSta
 def _count_by_category(
     session: Session,
     participants: Iterable[Participant],
-    registry: Mapping[str, members.RollMember],
+    registry: Mapping[str, RollMember],
     answers: Sequence[LastAnswer],
 ) -> tuple[CategoryCounts, ...]:
     """Count the invited members by their category on the roll, else in the registry. Largest first."""
@@ -164,7 +166,7 @@ def _list_events(
     act: Actor,
     campaign: CampaignView,
     participants: Iterable[Participant],
-    rounds: Iterable[signoffs.RoundView],
+    rounds: Iterable[RoundView],
 ) -> tuple[CampaignEvent, ...]:
     events = timeline.list_campaign_events(session, act, campaign, participants, rounds, timeline.PAGE_LABELS)
     for entry in correspondence.get_correspondence(session, act, campaign_id=campaign.id).issues:

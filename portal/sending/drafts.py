@@ -11,6 +11,7 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import list_declined_members
+from portal.campaigns.participation import has_joined
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import LANGUAGES, get_localized_text, msg
 from portal.core.letter.statements import is_statement
@@ -23,10 +24,10 @@ from portal.letters.service import find_letter_issue
 from portal.letters.supplements import start_supplement
 from portal.lib.company_names import get_base_key
 from portal.lib.storage.store import FileStore
-from portal.members import service as members
 from portal.members.member_merge import map_merged_ids
 from portal.members.names import get_order_rule_for_language
 from portal.members.registry.membership import list_former_ids
+from portal.members.registry.service import get_association, list_members, roll_members
 from portal.sending.matching import match_signers
 from portal.sending.models import PlannedSigner
 from portal.sending.references import build_rows, look_up_signers, resolve_rows
@@ -54,7 +55,7 @@ def create_campaign(
         title=to_campaign_title(subject or {}) or build_default_title(addressee),
         addressee={"office": None, "person": None, "address": {"en": []}, "email": None, **addressee},
         summary={},
-        order_rule=members.get_association(session).order_rule,
+        order_rule=get_association(session).order_rule,
         collects_works=collects_works,
     )
 
@@ -197,7 +198,7 @@ def _build_signers(
     omitted = {*list_former_ids(session), *letter.unticked, *letter.dropped}
     return tuple(
         replace(signer, company=member.names.get(member.language, ""), member_id=member.member_id)
-        for member in members.roll_members(session, sorted(entry_ids.keys() - omitted))
+        for member in roll_members(session, sorted(entry_ids.keys() - omitted))
         if (signer := signers[entry_ids[member.member_id]]).email
     )
 
@@ -217,9 +218,7 @@ def _map_continuing_entries(session: Session, letter: drafting.LetterView) -> di
             continuing |= {line.member_id for line in get_roll(session, issue.round_id)}
             continuing -= refused
     # A record that signed continues, even if it was merged with one that declined later.
-    survivors = [
-        key for key in set(merged.values()) if campaigns.has_joined(session, letter.campaign_id, key)
-    ]
+    survivors = [key for key in set(merged.values()) if has_joined(session, letter.campaign_id, key)]
     participants = {
         line.member_id for line in build_roll(session, letter, include_invited=True, also=survivors)
     }
@@ -266,7 +265,7 @@ def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterVi
 def list_typed_signers(session: Session, act: Actor, *, letter: drafting.LetterView) -> list[Signer]:
     """Return the companies that were typed in an imported letter, apart from the association itself."""
     require_permission(act, Permission.round_open)
-    own_keys = {get_base_key(name) for name in members.get_association(session).names.values()}
+    own_keys = {get_base_key(name) for name in get_association(session).names.values()}
     names = imports.list_typed_signatories(letter)
     return [Signer(name, "", "") for name in names if get_base_key(name) not in own_keys]
 
@@ -274,7 +273,7 @@ def list_typed_signers(session: Session, act: Actor, *, letter: drafting.LetterV
 def suggest_signers(session: Session, act: Actor, *, letter_id: str | None = None) -> tuple[Signer, ...]:
     """Return each member's signer for the letter, or for a new one, in name order. See `look_up_signers`."""
     require_permission(act, Permission.round_open)
-    registry = members.list_members(session, act, order=get_order_rule_for_language(act.language))
+    registry = list_members(session, act, order=get_order_rule_for_language(act.language))
     signers = look_up_signers(session, letter_id, [member.id for member in registry])
     return tuple(
         replace(signers[member.id], company=str(get_localized_text(member.names, act.language)))

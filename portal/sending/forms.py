@@ -32,7 +32,7 @@ from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.working_copy import MAX_NOTE
 from portal.members.forms.replacement import ReplacementForm
 from portal.members.registry.printing import check_address
-from portal.members.service import find_association
+from portal.members.registry.service import find_association
 from portal.sending.terms import LinkChoice, Terms
 from portal.signoffs.forms.opening import RoundTermsForm
 from portal.signoffs.quorum.rules import RULE_PRESETS

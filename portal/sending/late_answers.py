@@ -16,6 +16,8 @@ from portal.drafting.follow_ups import list_supplement_ids
 from portal.letters.supplements import get_or_open_round, preview_supplement
 from portal.signoffs import service as signoffs
 from portal.signoffs.consents import digest_consent_texts
+from portal.signoffs.dto import RoundView
+from portal.signoffs.models import APPROVALS
 from portal.signoffs.offline.late_timing import is_late, require_latest_in_case
 from portal.signoffs.offline.typed_works import record_with_works
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
@@ -24,13 +26,13 @@ from portal.signoffs.requests.service import find_signer
 from portal.signoffs.requests.stage import build_round_stage
 from portal.signoffs.rounds.frame import build_consent_texts, build_frame
 from portal.signoffs.rounds.opening import add_to_roll
-from portal.signoffs.rounds.queries import get_roll_line, list_letter_rounds
-from portal.works.service import WorkRow
+from portal.signoffs.rounds.queries import get_roll, get_roll_line, list_letter_rounds
+from portal.works.fields.work import WorkRow
 
 _T = TypeVar("_T")
 
 
-def preview_late_round(session: Session, act: Actor, *, round_id: str) -> signoffs.RoundView:
+def preview_late_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
     """Return an issued letter's round with the consent wording that a late signer agrees to. Read-only."""
     require_permission(act, Permission.answer_record)
     issued = signoffs.get_round(session, act, round_id=round_id)
@@ -57,7 +59,7 @@ def record_late_answer(
     if get_roll_line(session, issued.id, member_id).is_supporter:
         raise NotFound(msg("This company was not asked to sign this letter."))
     view = signoffs.get_round_unchecked(session, get_or_open_round(session, act, letter_id=issued.letter_id))
-    if not (is_late(issued) and is_late(view) and answer["decision"] in signoffs.APPROVALS):
+    if not (is_late(issued) and is_late(view) and answer["decision"] in APPROVALS):
         raise Conflict(
             msg(
                 "After issue, only an approval at Standard assurance can be recorded here. Use “Add signers”."
@@ -65,7 +67,7 @@ def record_late_answer(
         )
     if answer["shown"].frame != issued.frame_digest:
         raise StaleDataError(STALE_CONTENT_MESSAGES["frame"])
-    if all(line.member_id != member_id for line in signoffs.get_roll(session, view.id)):
+    if all(line.member_id != member_id for line in get_roll(session, view.id)):
         # Joining the roll invites the company again, which would hide that it declined to take part.
         require_latest_in_case(session, view.campaign_id, member_id, answer["heard"].at)
         add_to_roll(session, act, round_id=view.id, member_id=member_id, notify=False)
@@ -74,9 +76,7 @@ def record_late_answer(
     return record_with_works(session, act, record, rows, **answer)
 
 
-def _move_latest_request(
-    session: Session, issued: signoffs.RoundView, view: signoffs.RoundView, member_id: str
-) -> None:
+def _move_latest_request(session: Session, issued: RoundView, view: RoundView, member_id: str) -> None:
     """Make whoever was last asked the supplement's signer, so that they are notified and can withdraw."""
     stage = build_round_stage(view)
     supplement_ids = list_supplement_ids(session, view.campaign_id, view.frame["supplements"]["reference"])

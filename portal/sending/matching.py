@@ -20,11 +20,12 @@ from portal.drafting.imports.addressees import is_japanese
 from portal.drafting.service import LetterView
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.lib.company_names import get_base_key, get_exact_key, get_legal_key, list_similarity_keys
-from portal.members import service as members
 from portal.members.contact_language import get_stored_language
+from portal.members.dto import MemberView
 from portal.members.invitations.service import get_invitee_name_error
 from portal.members.registry.name_index import NameIndex, has_name
-from portal.members.registry.validation import get_member_row_errors
+from portal.members.registry.service import list_members
+from portal.members.registry.validation import MemberRow, get_member_row_errors
 from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, Signer
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, get_details
 from portal.signoffs.rounds.opening import find_roll_obstacles
@@ -42,8 +43,8 @@ class Match:
     """
 
     signer: Signer
-    member: members.MemberView | None
-    similar: tuple[members.MemberView, ...] = ()
+    member: MemberView | None
+    similar: tuple[MemberView, ...] = ()
     problems: tuple[FieldError, ...] = ()
     has_namesake: bool = False
 
@@ -72,7 +73,7 @@ class Match:
         """The member's phonetic name, or else the one in the list if the registry would accept it."""
         if self.member and self.member.reading:
             return self.member.reading
-        row = members.MemberRow(names={}, reading=to_katakana(self.signer.company_reading).strip())
+        row = MemberRow(names={}, reading=to_katakana(self.signer.company_reading).strip())
         errors = get_member_row_errors(row) if row.reading else ()
         return "" if any(error.where == "name_kana" for error in errors) else row.reading
 
@@ -96,10 +97,10 @@ class Match:
         )
 
 
-def build_member_row(signer: Signer, country: str = "JP") -> members.MemberRow:
+def build_member_row(signer: Signer, country: str = "JP") -> MemberRow:
     """Return the registry entry for a signer's company that is not a member yet."""
     names = {"ja" if is_japanese(signer.company) else "en": " ".join(signer.company.split())}
-    return members.MemberRow(names=names, country=country, contact_email=signer.email)
+    return MemberRow(names=names, country=country, contact_email=signer.email)
 
 
 def inspect_signers(
@@ -111,7 +112,7 @@ def inspect_signers(
     """
     if len(signers) > MAX_SIGNERS:
         raise ValidationError([FieldError("", TOO_MANY_SIGNERS)])
-    registry = _Registry(members.list_members(session, act, with_left=True))
+    registry = _Registry(list_members(session, act, with_left=True))
     candidates = [registry.find(signer) for signer in signers]
     matched_ids = {hits[0].id for hits in candidates if len(hits) == 1}
     obstacles = find_roll_obstacles(session, letter, matched_ids)
@@ -150,9 +151,7 @@ def match_signers(
     return matches
 
 
-def list_possible_members(
-    entries: Iterable[members.MemberView], signers: Iterable[Signer]
-) -> list[list[members.MemberView]]:
+def list_possible_members(entries: Iterable[MemberView], signers: Iterable[Signer]) -> list[list[MemberView]]:
     """Return the members that each signer's name or address suggests, starting with the closest."""
     registry = _Registry(entries)
     return [(registry.find(signer) or registry.find_similar(signer, ()))[:_MAX_SIMILAR] for signer in signers]
@@ -204,13 +203,13 @@ def _list_errors(signer: Signer, company_error: LazyMessage | None) -> tuple[Fie
     return tuple(FieldError(field, message) for field, message in errors.items() if message)
 
 
-_Index = dict[str, list[members.MemberView]]
+_Index = dict[str, list[MemberView]]
 
 
 class _Registry:
     """Indexes of the members. Those that have left can be found only by id or name."""
 
-    def __init__(self, entries: Iterable[members.MemberView]) -> None:
+    def __init__(self, entries: Iterable[MemberView]) -> None:
         self._by_id = {member.id: member for member in entries}
         self._by_name = NameIndex(self._by_id.values())
         self._by_address = self._index(lambda member: [address_key(member.contact_email)])
@@ -219,14 +218,14 @@ class _Registry:
     def _by_similarity(self) -> _Index:
         return self._index(lambda member: chain(*map(list_similarity_keys, member.names.values())))
 
-    def _index(self, list_keys: Callable[[members.MemberView], Iterable[str]]) -> _Index:
+    def _index(self, list_keys: Callable[[MemberView], Iterable[str]]) -> _Index:
         index: _Index = {}
         for member in self._by_id.values():
             for key in set(list_keys(member)) - {""} if member.left_at is None else ():
                 index.setdefault(key, []).append(member)
         return index
 
-    def find(self, signer: Signer) -> list[members.MemberView]:
+    def find(self, signer: Signer) -> list[MemberView]:
         """Return the members that have the signer's id or name, which may lack the legal form.
 
         The address only breaks a tie, or replaces a name that was left out.
@@ -246,7 +245,7 @@ class _Registry:
             by_name = self._by_name.find_namesakes(signer.company)
         return [member for member in by_name if address_key(member.contact_email) == address] or by_name
 
-    def find_similar(self, signer: Signer, listed: Collection[str]) -> list[members.MemberView]:
+    def find_similar(self, signer: Signer, listed: Collection[str]) -> list[MemberView]:
         """Return the members with a similar name, and the only one with the signer's address.
 
         One person may sign for several companies, so an address does not suggest a member that is *listed*.

@@ -11,10 +11,14 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
-from portal.members import service as members
 from portal.members.names import printed_name
-from portal.members.registry.service import add_association_name
-from portal.members.registry.validation import get_member_row_errors
+from portal.members.registry.service import (
+    add_association_name,
+    edit_member,
+    get_default_country,
+    load_member,
+)
+from portal.members.registry.validation import MemberRow, get_member_row_errors
 from portal.sending.matching import Match
 from portal.sending.review import Review
 from portal.signoffs.answers.entry import wants_latin_name
@@ -46,7 +50,7 @@ def find_missing_company_name(
     session: Session, match: Match, languages: Collection[str]
 ) -> MissingName | None:
     """Return the name that the company lacks, if any. Only a company in Japan needs a Japanese name."""
-    country = match.member.country if match.member else members.get_default_country(session)
+    country = match.member.country if match.member else get_default_country(session)
     return _find_missing_name(match.key, match.names, languages, expects_japanese=country == "JP")
 
 
@@ -79,15 +83,15 @@ def store_missing_names(
         if missing.key == ASSOCIATION_KEY:
             add_association_name(session, act, language=missing.language, name=name)
         else:
-            member = members.load_member(session, member_ids.get(missing.key, missing.key))
-            row = replace(members.MemberRow.from_view(member), names={missing.language: name, **member.names})
-            members.edit_member(
+            member = load_member(session, member_ids.get(missing.key, missing.key))
+            row = replace(MemberRow.from_view(member), names={missing.language: name, **member.names})
+            edit_member(
                 session, act, member_id=member.id, row=row, shown=member.digest, require_reading=False
             )
 
 
 def _validate_name(missing: MissingName, name: str) -> None:
-    row = members.MemberRow({missing.language: name})
+    row = MemberRow({missing.language: name})
     messages = [error.sentence for error in get_member_row_errors(row, require_reading=False)]
     if wants_latin_name(name, [missing.language]):
         messages.append(msg("Enter the name in Latin letters, or leave it empty."))

@@ -8,34 +8,34 @@ from dataclasses import replace
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions
 from portal.core.actor import Actor, system_actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import working_copy
 from portal.drafting.discussion.discarded import reopen_discarded
-from portal.members import service as members
-from portal.members.registry.validation import get_member_row_errors
+from portal.members.registry.service import create_member, edit_member, get_default_country
+from portal.members.registry.validation import MemberRow, get_member_row_errors
 from portal.sending.drafts import (
     to_campaign_title,
 )
 from portal.sending.matching import Match, build_member_row
 from portal.sending.review import Review, needs_note
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import close_round_if_due
+from portal.signoffs.rounds.queries import list_letter_rounds
 
 
 def get_or_create_members(session: Session, act: Actor, matches: Iterable[Match]) -> dict[str, str]:
     """Return the member ids by `Match.key`, creating the companies that are new."""
-    country, ids = members.get_default_country(session), {}
+    country, ids = get_default_country(session), {}
     for match in matches:
         row = replace(build_member_row(match.signer, country), reading=match.reading)
         named = replace(row, contact_name=match.signer.name)
         # The registry is stricter about a person's name than a request is, and must not stop the letter.
         if not (match.member or get_member_row_errors(named, require_reading=False)):
             row = named
-        ids[match.key] = (
-            match.member or members.create_member(session, act, row=row, require_reading=False)
-        ).id
+        ids[match.key] = (match.member or create_member(session, act, row=row, require_reading=False)).id
         _complete_member(session, act, match)
     return ids
 
@@ -45,14 +45,12 @@ def _complete_member(session: Session, act: Actor, match: Match) -> None:
     member, signer = match.member, match.signer
     if member is None or not act.may(Permission.member_edit):
         return
-    stored = members.MemberRow.from_view(member)
+    stored = MemberRow.from_view(member)
     row = replace(stored, reading=match.reading)
     if not member.contact_email and signer.name and member.contact_name == signer.name:
         row = replace(row, contact_email=signer.email)
     if row != stored and not get_member_row_errors(row, require_reading=False):
-        members.edit_member(
-            session, act, member_id=member.id, row=row, shown=member.digest, require_reading=False
-        )
+        edit_member(session, act, member_id=member.id, row=row, shown=member.digest, require_reading=False)
 
 
 def bind_issuers(
@@ -71,7 +69,7 @@ def set_options(
     session: Session,
     act: Actor,
     review: Review,
-    options: campaigns.LetterOptions | None,
+    options: LetterOptions | None,
     order_rule: str | None,
     issuer_ids: Collection[str] | None,
 ) -> None:
@@ -144,6 +142,6 @@ def publish_changes(
 
 def close_due_rounds(session: Session, act: Actor, letter_id: str, *, notify: bool = True) -> None:
     """Close the letter's overdue or superseded round without waiting for the worker."""
-    for view in signoffs.list_letter_rounds(session, letter_id):
+    for view in list_letter_rounds(session, letter_id):
         if view.state == "open":
-            signoffs.close_round_if_due(session, system_actor(act.at, act.language), view.id, notify=notify)
+            close_round_if_due(session, system_actor(act.at, act.language), view.id, notify=notify)

@@ -14,9 +14,9 @@ from sqlalchemy.orm import Session
 from portal.core.ids import new_id
 from portal.drafting.service import load_letter
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
 from portal.members.people.appointments import map_former_signers
 from portal.members.people.signers import get_company_signers
+from portal.members.registry.service import load_members
 from portal.sending.matching import list_possible_members
 from portal.sending.models import PlannedSigner
 from portal.sending.signers import Signer
@@ -128,7 +128,7 @@ def _is_of_members(session: Session, signer: Signer, member_ids: Collection[str]
     """Return True if the signer's company, which may be known only by name, is one of these members."""
     if signer.member_id or not member_ids:
         return signer.member_id in member_ids
-    return any(list_possible_members(members.load_members(session, member_ids).values(), [signer]))
+    return any(list_possible_members(load_members(session, member_ids).values(), [signer]))
 
 
 def _identify(member_id: str, signer: Signer) -> str:

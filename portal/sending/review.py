@@ -19,6 +19,7 @@ from portal.core.permissions import Permission
 from portal.document.document import Document
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
+from portal.drafting.readiness.context import CheckResult, Severity
 from portal.drafting.readiness.service import check_letter_readiness
 from portal.letters.installation import Installation
 from portal.letters.issuance.snapshot import build_expected_issuers, build_unsent_record
@@ -26,8 +27,8 @@ from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.preflight.planned import build_planned_snapshot
 from portal.letters.record import editions, images
 from portal.letters.record import schema as records
-from portal.members import service as members
 from portal.members.invitations.signers import list_removed_users
+from portal.members.registry.service import get_default_country
 from portal.notifications.daily_limit import count_sendable_today
 from portal.notifications.mailer import Mailer
 from portal.sending.matching import Match, build_member_row, match_signers
@@ -51,7 +52,7 @@ from portal.signoffs.sign_on.lifecycle import count_lapsing_requests
 from portal.signoffs.signed_works.marks import describe_current_list
 from portal.works.published_lists.service import count_unanswered, count_unchecked
 from portal.works.published_lists.tasks import is_check_running
-from portal.works.service import get_latest_submissions
+from portal.works.submissions.latest import get_latest_submissions
 
 
 @dataclass(frozen=True)
@@ -145,7 +146,7 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
     matches = match_signers(session, act, letter, signers, ask=False)
     aliases = {key: match.key for match in matches for key in (match.placeholder, match.full_placeholder)}
     member_ids = [match.key for match in matches if match.member]
-    country = members.get_default_country(session)
+    country = get_default_country(session)
     lines = (
         *build_reachable_roll(session, letter, member_ids),
         *(_build_new_line(match, country) for match in matches if match.member is None),
@@ -213,7 +214,7 @@ def check_review(
     terms: RoundTerms,
     seal: readiness.SealFacts | None = None,
     mail: Mailer | None = None,
-) -> tuple[readiness.CheckResult, ...]:
+) -> tuple[CheckResult, ...]:
     """Return the warnings and obstacles to sending the letter. Raises `ValidationError` for a bad rule."""
     require_permission(act, Permission.round_open)
     letter, lines = review.letter, review.lines
@@ -246,10 +247,10 @@ def check_review(
         *_check_list_coverage(session, review),
         *(_check_email(session, act, review, mail) if mail else ()),
     )
-    return tuple(result for result in results if result.standing is not readiness.Severity.good)
+    return tuple(result for result in results if result.standing is not Severity.good)
 
 
-def _check_accounts(session: Session, review: Review) -> Iterator[readiness.CheckResult]:
+def _check_accounts(session: Session, review: Review) -> Iterator[CheckResult]:
     """Warn about the two-person rule, under which the invited signer cannot answer alone."""
     if review.matches and has_two_person_rule(session):
         rule = msg(
@@ -257,20 +258,20 @@ def _check_accounts(session: Session, review: Review) -> Iterator[readiness.Chec
             "before it is signed."
         )
         message = msg("%(rule)s Signers who have no account will be invited to create one.", rule=rule)
-        yield readiness.CheckResult("accounts", readiness.Severity.mind, message)
+        yield CheckResult("accounts", Severity.mind, message)
 
 
-def _check_removed_users(session: Session, review: Review) -> Iterator[readiness.CheckResult]:
+def _check_removed_users(session: Session, review: Review) -> Iterator[CheckResult]:
     """Warn about each signer who was removed as a user of the company."""
     for email in list_removed_users(session, {match.key: match.signer.email for match in review.matches}):
         message = msg(
             "%(email)s was removed as a user. Change the signer, or this person will be able to sign again.",
             email=email,
         )
-        yield readiness.CheckResult("accounts", readiness.Severity.mind, message)
+        yield CheckResult("accounts", Severity.mind, message)
 
 
-def _check_pending_requests(session: Session, review: Review) -> Iterator[readiness.CheckResult]:
+def _check_pending_requests(session: Session, review: Review) -> Iterator[CheckResult]:
     """Warn if sending would lapse requests to sign that await review."""
     consent_digest = consents.digest_consent_texts(review.consent_texts)
     digests = DisplayedDigests(review.document.digest, None, consent_digest, frame.digest_frame(review.frame))
@@ -282,17 +283,15 @@ def _check_pending_requests(session: Session, review: Review) -> Iterator[readin
             "ask again.",
             count,
         )
-        yield readiness.CheckResult("sign_on_requests", readiness.Severity.mind, message)
+        yield CheckResult("sign_on_requests", Severity.mind, message)
 
 
-def _check_email(
-    session: Session, act: Actor, review: Review, mail: Mailer
-) -> Iterator[readiness.CheckResult]:
+def _check_email(session: Session, act: Actor, review: Review, mail: Mailer) -> Iterator[CheckResult]:
     """Warn if the requests would wait for a mail server, or for its daily limit."""
     needed = len(review.new_signers) + len(review.members_without_signer)
     if mail.awaits_server:
         message = msg("No email server is set up, so the requests will stay queued until there is one.")
-        yield readiness.CheckResult("email", readiness.Severity.mind, message)
+        yield CheckResult("email", Severity.mind, message)
     elif mail.daily_limit and needed > (sendable := count_sendable_today(session, act.at, mail.daily_limit)):
         message = msg(
             "The email server’s daily limit of %(limit)s leaves room for %(room)s of the %(needed)s "
@@ -302,14 +301,14 @@ def _check_email(
             room=sendable,
             needed=needed,
         )
-        yield readiness.CheckResult("email", readiness.Severity.mind, message)
+        yield CheckResult("email", Severity.mind, message)
 
 
-def _check_locations(session: Session, review: Review) -> Iterator[readiness.CheckResult]:
+def _check_locations(session: Session, review: Review) -> Iterator[CheckResult]:
     """Warn if the letter would print the default country for companies that are not members yet."""
     new_count = sum(match.member is None for match in review.matches)
     prints_countries = review.frame.get("presentation", {}).get("locations")
-    if new_count and prints_countries and (country := members.get_default_country(session)):
+    if new_count and prints_countries and (country := get_default_country(session)):
         message = msg_plural(
             "%(n)s company is not in the member list yet, so %(country)s will be printed as its "
             "country. If that is wrong, add it under “Members” before you send the letter.",
@@ -320,10 +319,10 @@ def _check_locations(session: Session, review: Review) -> Iterator[readiness.Che
                 {code: get_babel_locale(code).territories[country] for code in LANGUAGES}
             ),
         )
-        yield readiness.CheckResult("locations", readiness.Severity.mind, message)
+        yield CheckResult("locations", Severity.mind, message)
 
 
-def _check_list_coverage(session: Session, review: Review) -> Iterator[readiness.CheckResult]:
+def _check_list_coverage(session: Session, review: Review) -> Iterator[CheckResult]:
     """Warn if the annex would miss a check that is still running, or works that its check leaves unmarked."""
     campaign_id = review.letter.campaign_id
     can_cite_new_check = frame.has_schedule(review.frame) and not review.letter.supplements
@@ -332,21 +331,19 @@ def _check_list_coverage(session: Session, review: Review) -> Iterator[readiness
             "A check against a published list is still running. If you send the letter for signature now, "
             "it cannot cite the results."
         )
-        yield readiness.CheckResult("running_check", readiness.Severity.mind, message)
+        yield CheckResult("running_check", Severity.mind, message)
     if cited := review.frame.get("published_list"):
         yield from _check_marks(session, review, cited)
 
 
-def list_annex_gaps(session: Session, review: Review) -> list[readiness.CheckResult]:
+def list_annex_gaps(session: Session, review: Review) -> list[CheckResult]:
     """Return the warnings that citing the list would raise, as staff can select it and send in one step."""
     if review.citable_list is None or review.frame.get("published_list"):
         return []
     return list(_check_marks(session, review, review.citable_list))
 
 
-def _check_marks(
-    session: Session, review: Review, cited: Mapping[str, Any]
-) -> Iterator[readiness.CheckResult]:
+def _check_marks(session: Session, review: Review, cited: Mapping[str, Any]) -> Iterator[CheckResult]:
     """Count the lists that the *cited* check did not compare, and its unanswered matches."""
     latest = {
         key: view.id for key, view in get_latest_submissions(session, review.letter.campaign_id).items()
@@ -361,7 +358,7 @@ def _check_marks(
             count,
             name=cited["name"],
         )
-        yield readiness.CheckResult("unchecked_lists", readiness.Severity.mind, message)
+        yield CheckResult("unchecked_lists", Severity.mind, message)
     unanswered = count_unanswered(session, cited["check"])
     if count := sum(unanswered.get(line.member_id, 0) for line in review.lines):
         message = msg_plural(
@@ -371,7 +368,7 @@ def _check_marks(
             "signature now, the annex will not count them.",
             count,
         )
-        yield readiness.CheckResult("possible_matches", readiness.Severity.mind, message)
+        yield CheckResult("possible_matches", Severity.mind, message)
 
 
 def render_preview(

@@ -10,7 +10,8 @@ from typing import Final
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions
+from portal.campaigns.participation import invite_members
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
@@ -22,13 +23,7 @@ from portal.members.invitations.service import check_not_already_invited, create
 from portal.members.invitations.signers import Invitee
 from portal.members.people.replacement import AccountChoice
 from portal.sending.drafts import (
-    copy_letter,
-    create_campaign,
-    create_letter,
     delete_signers,
-    list_signers,
-    save_signers,
-    suggest_signers,
 )
 from portal.sending.matching import Match, inspect_signers, match_signers
 from portal.sending.missing_names import MissingName, store_missing_names
@@ -40,39 +35,24 @@ from portal.sending.preparation import (
     set_options,
     update_campaign,
 )
-from portal.sending.review import Review, build_review, check_review, render_preview
+from portal.sending.review import Review, build_review
 from portal.sending.signers import Signer
 from portal.sending.strict_circulation import circulate_to_accounts
 from portal.signoffs import emails
 from portal.signoffs import service as signoffs
-from portal.signoffs.quorum.evaluation import bind_members, parse_rule
+from portal.signoffs.dto import RollLine, RoundView
+from portal.signoffs.models import Visibility
+from portal.signoffs.quorum.rules import bind_members, parse_rule
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.requests.signer_fields import get_signer_fields
+from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.dropping import drop_unticked
+from portal.signoffs.rounds.opening import add_to_roll, open_round
+from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.rounds.roll import Rule
-
-__all__ = [
-    "Review",
-    "Signer",
-    "add_signer",
-    "build_review",
-    "check_review",
-    "circulate_letter",
-    "copy_letter",
-    "create_campaign",
-    "create_letter",
-    "guess_language",
-    "inspect_added_signer",
-    "list_newcomers",
-    "list_signers",
-    "needs_invitations",
-    "render_preview",
-    "save_signers",
-    "send_for_signature",
-    "suggest_signers",
-]
+from portal.signoffs.rounds.terms import RoundTerms
 
 STALE_REVIEW_MESSAGE: Final = msg("The letter, recipients or signers have changed. Review the details again.")
 ALREADY_SENT_MESSAGE: Final = msg("This letter has already been sent for signature.")
@@ -96,7 +76,7 @@ class _RoundPlan:
     """The round to open. ``rule`` names members by `Match.key`; see `open_round` for the rest."""
 
     rule: Rule
-    terms: signoffs.RoundTerms
+    terms: RoundTerms
     seal: SealFacts | None
     accept_typed_signatories: bool
     pause_at_deadline: bool
@@ -111,14 +91,14 @@ def send_for_signature(
     rule: Rule,
     deadline: datetime,
     message: str = "",
-    visibility: signoffs.Visibility = signoffs.Visibility.nothing,
+    visibility: Visibility = Visibility.nothing,
     officers_needed: int = 1,
     strict: bool = False,
     note: str = "",
     seen: str | None = None,
     seal: SealFacts | None = None,
     about: str = "",
-    letter_options: campaigns.LetterOptions | None = None,
+    letter_options: LetterOptions | None = None,
     order_rule: str | None = None,
     issuers: Collection[str] | None = None,
     accept_typed_signatories: bool = True,
@@ -127,7 +107,7 @@ def send_for_signature(
     appoint: Collection[str] | None = None,
     account_choice: AccountChoice | None = None,
     missing_names: Mapping[MissingName, str] | None = None,
-) -> signoffs.RoundView:
+) -> RoundView:
     """Publish the working copy, open a vote on it and ask each signer to sign, in one transaction.
 
     Unknown companies become members, even if they resemble one (see `Match.similar`).
@@ -156,19 +136,19 @@ def send_for_signature(
     options = _RequestOptions(message, about, copy_colleagues, appoint, account_choice)
     if review.letter.supplements and review.open_round:
         return _join_round(session, act, review, review.open_round, member_ids, options=options)
-    campaigns.invite_members(
+    invite_members(
         session, act, campaign_id=review.letter.campaign_id, member_ids=member_ids.values(), notify=False
     )
     update_campaign(session, act, review, strict=strict)
     set_options(session, act, review, letter_options, order_rule, bind_issuers(review, issuers, member_ids))
-    terms = signoffs.RoundTerms(deadline, visibility, officers_needed)
+    terms = RoundTerms(deadline, visibility, officers_needed)
     plan = _RoundPlan(rule, terms, seal, accept_typed_signatories, pause_at_deadline)
     return _start_signing(session, act, review, member_ids, plan=plan, options=options, note=note)
 
 
 def _reuse_or_cancel_round(
     session: Session, act: Actor, review: Review, deadline: datetime, seen: str | None
-) -> signoffs.RoundView | None:
+) -> RoundView | None:
     """Return the round that a repeated request already opened, or cancel it if its details have changed.
 
     Returns None if the letter is still to be sent. Raises `Conflict` if it was sent on other terms.
@@ -179,7 +159,7 @@ def _reuse_or_cancel_round(
     if review.changed_details and seen is not None:
         _require_current(review, seen)
         reason = " ".join(_describe_changes(review))
-        signoffs.cancel_round(session, act, round_id=review.sent_round.id, reason=reason, notify=False)
+        cancel_round(session, act, round_id=review.sent_round.id, reason=reason, notify=False)
         return None
     if not _is_repeat(session, act, review.sent_round, review.matches, deadline):
         raise Conflict(ALREADY_SENT_MESSAGE)
@@ -199,7 +179,7 @@ def _start_signing(
     plan: _RoundPlan,
     options: _RequestOptions,
     note: str,
-) -> signoffs.RoundView:
+) -> RoundView:
     """Publish the working copy, open a round on it, and email everyone on its roll."""
     note = "" if review.sent_round else note
     publish_changes(session, act, review, note, notify=False)
@@ -212,10 +192,10 @@ def _start_signing(
 
 def _open_round(
     session: Session, act: Actor, review: Review, member_ids: Mapping[str, str], plan: _RoundPlan
-) -> signoffs.RoundView:
+) -> RoundView:
     """Open the reviewed round without emailing anyone. *member_ids* are the signers', by `Match.key`."""
     other_ids = {line.member_id: line.member_id for line in review.members_without_signer}
-    return signoffs.open_round(
+    return open_round(
         session,
         act,
         letter_id=review.letter.id,
@@ -231,10 +211,10 @@ def _open_round(
     )
 
 
-def _notify_others(session: Session, act: Actor, review: Review, view: signoffs.RoundView, note: str) -> None:
+def _notify_others(session: Session, act: Actor, review: Review, view: RoundView, note: str) -> None:
     """Email the members on the roll that have no named signer. Those in the replaced round get *note*."""
     other_ids = {line.member_id for line in review.members_without_signer}
-    replaced_roll = signoffs.get_roll(session, review.open_round.id) if review.open_round else ()
+    replaced_roll = get_roll(session, review.open_round.id) if review.open_round else ()
     replaced_ids = {line.member_id for line in replaced_roll}
     for context, ids in (({"note": note}, other_ids & replaced_ids), ({}, other_ids - replaced_ids)):
         emails.notify_members(
@@ -252,7 +232,7 @@ def circulate_letter(
     note: str = "",
     seen: str | None = None,
     about: str = "",
-    letter_options: campaigns.LetterOptions | None = None,
+    letter_options: LetterOptions | None = None,
     order_rule: str | None = None,
     message: str = "",
     deadline: datetime | None = None,
@@ -282,9 +262,7 @@ def circulate_letter(
         circulate_to_accounts(session, act, review, list(member_ids.values()), note=note, message=message)
     else:
         publish_changes(session, act, review, note, notify=True)
-        campaigns.invite_members(
-            session, act, campaign_id=campaign_id, member_ids=member_ids.values(), notify=False
-        )
+        invite_members(session, act, campaign_id=campaign_id, member_ids=member_ids.values(), notify=False)
         requests.request_comments(
             session,
             act,
@@ -377,7 +355,7 @@ def add_signer(
     future_letters: bool | None = None,
     account_choice: AccountChoice | None = None,
     missing_names: Mapping[MissingName, str] | None = None,
-) -> signoffs.RollLine:
+) -> RollLine:
     """Add a company to an open vote and ask its signer to sign. An unknown company becomes a member.
 
     At Strict assurance, *about* is what the step-up proof is bound to. Raises `ValidationError`, or
@@ -389,7 +367,7 @@ def add_signer(
     (match,) = match_signers(session, act, drafting.load_letter(session, view.letter_id), [signer], ask=False)
     member_ids = get_or_create_members(session, act, [match])
     store_missing_names(session, act, missing_names or {}, member_ids)
-    line = signoffs.add_to_roll(session, act, round_id=view.id, member_id=member_ids[match.key], notify=False)
+    line = add_to_roll(session, act, round_id=view.id, member_id=member_ids[match.key], notify=False)
     appoint = requests.choose_appointed(line.member_id, future_letters=future_letters)
     options = _RequestOptions("", about, copy_colleagues, appoint, account_choice)
     _request_signatures(session, act, view, [match], member_ids, options=options)
@@ -400,18 +378,16 @@ def _join_round(
     session: Session,
     act: Actor,
     review: Review,
-    view: signoffs.RoundView,
+    view: RoundView,
     member_ids: Mapping[str, str],
     *,
     options: _RequestOptions,
-) -> signoffs.RoundView:
+) -> RoundView:
     """Ask the new signers to sign in an open round, adding the companies that are not on its roll."""
-    roll = {line.member_id for line in signoffs.get_roll(session, view.id)}
+    roll = {line.member_id for line in get_roll(session, view.id)}
     for match in review.new_signers:
         if match.key not in roll:
-            signoffs.add_to_roll(
-                session, act, round_id=view.id, member_id=member_ids[match.key], notify=False
-            )
+            add_to_roll(session, act, round_id=view.id, member_id=member_ids[match.key], notify=False)
     _request_signatures(session, act, view, review.new_signers, member_ids, options=options)
     delete_signers(session, review.letter.id)
     return view
@@ -420,7 +396,7 @@ def _join_round(
 def _request_signatures(
     session: Session,
     act: Actor,
-    view: signoffs.RoundView,
+    view: RoundView,
     matches: Sequence[Match],
     member_ids: Mapping[str, str],
     *,
@@ -459,7 +435,7 @@ def _require_current(review: Review, shown_digest: str | None) -> None:
 
 
 def _is_repeat(
-    session: Session, act: Actor, view: signoffs.RoundView, matches: Sequence[Match], deadline: datetime
+    session: Session, act: Actor, view: RoundView, matches: Sequence[Match], deadline: datetime
 ) -> bool:
     """Return True if the round has this deadline and has already asked each of these signers."""
     sent_requests = requests.list_requests(session, act, round_id=view.id)

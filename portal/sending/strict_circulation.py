@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 from sqlalchemy.orm import Session
 
-from portal.campaigns import service as campaigns
 from portal.campaigns.declines import list_excluded_members
+from portal.campaigns.participation import invite_members
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor
 from portal.drafting import service as drafting
@@ -45,5 +45,5 @@ def circulate_to_accounts(
             asked_ids=set(member_ids),
             message=message,
         )
-    campaigns.invite_members(session, act, campaign_id=campaign_id, member_ids=member_ids, message=message)
+    invite_members(session, act, campaign_id=campaign_id, member_ids=member_ids, message=message)
     record_sent_drafts(session, ((revision.id, member_id) for member_id in member_ids))

@@ -17,14 +17,17 @@ from portal.core.permissions import Permission, Role
 from portal.drafting.service import list_letters
 from portal.drafting.tracked_requests import NumberedRequest, save_requests
 from portal.members.member_merge import map_merged_ids
-from portal.members.service import list_active_seats
+from portal.members.seats.service import list_active_seats
 from portal.sending import service
 from portal.sending.matching import match_signers
 from portal.sending.models import LetterTerms
 from portal.sending.review import Review
-from portal.signoffs import service as signoffs
-from portal.signoffs.quorum.evaluation import bind_members, list_named_members
+from portal.signoffs.dto import RoundView
+from portal.signoffs.models import Visibility
+from portal.signoffs.quorum.rules import bind_members, list_named_members
 from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
+from portal.signoffs.rounds.terms import RoundTerms
 from portal.signoffs.sign_on import links
 
 
@@ -45,7 +48,7 @@ class Terms:
     """
 
     rule: Mapping[str, Any]
-    vote: signoffs.RoundTerms
+    vote: RoundTerms
     message: str
     link: LinkChoice | None = None
     is_for_signing: bool = field(default=True, compare=False)
@@ -54,7 +57,7 @@ class Terms:
     copy_colleagues: bool | None = field(default=None, compare=False)
 
 
-def send_on_terms(session: Session, act: Actor, /, *, terms: Terms, **arguments: Any) -> signoffs.RoundView:
+def send_on_terms(session: Session, act: Actor, /, *, terms: Terms, **arguments: Any) -> RoundView:
     """Call `service.send_for_signature` with *terms* and the other *arguments*, and store the terms."""
     if terms.link and not terms.link.is_open:
         # Sending lapses pending requests, and their emails offer the link if it is still open.
@@ -89,7 +92,7 @@ def circulate_on_terms(
     matches = match_signers(session, act, review.letter, signers, ask=False)
     ids = {line.member_id: line.member_id for line in review.members_without_signer}
     ids |= {old.key: new.key for old, new in zip(review.matches, matches, strict=True)}
-    rounds = len(signoffs.list_letter_rounds(session, review.letter.id))
+    rounds = len(list_letter_rounds(session, review.letter.id))
     _save(session, act, review.letter.id, replace(terms, rule=bind_members(terms.rule, ids)), rounds=rounds)
 
 
@@ -115,9 +118,9 @@ def find_last_rule(session: Session, act: Actor) -> Mapping[str, Any] | None:
     return next((rule for rule in rules if not list_named_members(rule)), None)
 
 
-def find_last_visibility(session: Session, act: Actor) -> signoffs.Visibility:
+def find_last_visibility(session: Session, act: Actor) -> Visibility:
     """Return what members see of each other on the newest letter sent from Review, or else the count."""
-    return next((view.visibility for view in _iter_reviewed_rounds(session, act)), signoffs.Visibility.counts)
+    return next((view.visibility for view in _iter_reviewed_rounds(session, act)), Visibility.counts)
 
 
 def find_last_officer_count(session: Session, act: Actor) -> int:
@@ -126,7 +129,7 @@ def find_last_officer_count(session: Session, act: Actor) -> int:
     return min(needed, len(list_active_seats(session, None, Role.officer)) or 1)
 
 
-def _iter_reviewed_rounds(session: Session, act: Actor) -> Iterator[signoffs.RoundView]:
+def _iter_reviewed_rounds(session: Session, act: Actor) -> Iterator[RoundView]:
     """Yield the latest round of each letter whose terms staff chose on Review, newest letter first.
 
     They choose none for a supplement, or for a letter that has only a sign-on link.
@@ -135,8 +138,8 @@ def _iter_reviewed_rounds(session: Session, act: Actor) -> Iterator[signoffs.Rou
     for letter_id in session.scalars(
         sa.select(LetterTerms.letter_id).order_by(LetterTerms.letter_id.desc())
     ).all():
-        for view in signoffs.list_letter_rounds(session, letter_id)[:1]:
-            if "supplements" not in view.frame and signoffs.get_roll(session, view.id):
+        for view in list_letter_rounds(session, letter_id)[:1]:
+            if "supplements" not in view.frame and get_roll(session, view.id):
                 yield view
 
 
@@ -176,14 +179,14 @@ def find_terms(session: Session, act: Actor, *, letter_id: str) -> Terms | None:
     A vote's own settings take precedence, because staff may have extended or restricted it.
     """
     require_permission(act, Permission.round_open)
-    row, rounds = session.get(LetterTerms, letter_id), signoffs.list_letter_rounds(session, letter_id)
+    row, rounds = session.get(LetterTerms, letter_id), list_letter_rounds(session, letter_id)
     if row is not None and row.rounds == len(rounds):
-        vote = signoffs.RoundTerms(row.deadline, signoffs.Visibility(row.visibility), row.officers_needed)
+        vote = RoundTerms(row.deadline, Visibility(row.visibility), row.officers_needed)
         return Terms(row.rule, vote, row.message, is_for_signing=False, copy_colleagues=row.copy_colleagues)
     if not rounds:
         return None
     latest = rounds[0]
-    vote = signoffs.RoundTerms(latest.deadline, latest.visibility, latest.officers_needed)
+    vote = RoundTerms(latest.deadline, latest.visibility, latest.officers_needed)
     if row is not None:
         return Terms(latest.chosen_rule, vote, row.message, copy_colleagues=row.copy_colleagues)
     # The letter was not sent from Review. A message that only some signers received was not meant for all.

@@ -12,9 +12,11 @@ from portal.core.letter.recipient_lines import list_recipient_names
 from portal.core.permissions import Role
 from portal.identity.people.email_addresses import address_key
 from portal.identity.people.service import get_people_by_email
-from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
+from portal.members.dto import Recipient, SeatView
 from portal.members.people.appointments import is_former_signer
+from portal.members.registry.service import get_association, load_member
+from portal.members.seats.service import list_active_seats, list_staff_to_notify
 from portal.notifications import outbox
 from portal.signoffs.dto import RoundView
 from portal.signoffs.receipts.document import format_evidence_time
@@ -27,7 +29,7 @@ from portal.signoffs.requests.recipients import (
 )
 from portal.signoffs.rounds.frame import list_issuer_ids
 
-_Reader = members.SeatView | members.Recipient
+_Reader = SeatView | Recipient
 
 
 def notify_members(
@@ -79,7 +81,7 @@ def notify_company(
     request for the member, because that person may have been replaced, or if it is a former signer's.
     """
     recipients = list(list_round_recipients(session, round_.id, [member_id], *roles).get(member_id, ()))
-    member = members.load_member(session, member_id)
+    member = load_member(session, member_id)
     known = {address_key(person.email) for person in list_requested_people(session, [member_id])}
     known |= {address_key(recipient.email) for recipient in recipients}
     if (
@@ -88,7 +90,7 @@ def notify_company(
         and address_key(member.contact_email) not in known
         and not is_former_signer(session, member_id, member.contact_email)
     ):
-        language = members.get_association(session).language
+        language = get_association(session).language
         recipients.append(RequestedSigner(CONTACT_ID, member.contact_email, language, "", member.names))
     for recipient in recipients:
         values = {**context, "is_contact": recipient.id == CONTACT_ID}
@@ -108,14 +110,14 @@ def notify_staff(
     with_actor: bool = True,
 ) -> None:
     """Queue an email to `list_staff_to_notify` for *roles*. *about* distinguishes repeated events."""
-    for seat in members.list_staff_to_notify(session, *roles):
+    for seat in list_staff_to_notify(session, *roles):
         if with_actor or seat.person_id != act.person_id:
             _queue(session, act, f"{template}:{round_.id}:{about}:{seat.id}", seat, round_, context or {})
 
 
 def cancel_countersign_requests(session: Session, act: Actor, round_: RoundView) -> None:
     """Cancel the requests to countersign that have not been sent yet."""
-    for seat in members.list_active_seats(session, None, Role.officer):
+    for seat in list_active_seats(session, None, Role.officer):
         key = f"signoffs/countersign:{round_.id}:{round_.reopenings or ''}:{seat.id}"
         outbox.cancel_message(session, act, key=key)
 
@@ -123,7 +125,7 @@ def cancel_countersign_requests(session: Session, act: Actor, round_: RoundView)
 def notify_draft_discarded(session: Session, act: Actor, letter_id: str, subject: Mapping[str, str]) -> None:
     """Tell each person who was asked to comment on a draft, or to list works for it, once."""
     context = {
-        "association_names": dict(members.get_association(session).names),
+        "association_names": dict(get_association(session).names),
         "subject": dict(subject),
         "letter_id": letter_id,
     }
@@ -149,7 +151,7 @@ def queue_reminder_emails(
     *,
     round_: RoundView,
     number: int,
-    seats: Iterable[members.SeatView],
+    seats: Iterable[SeatView],
     message: str = "",
     is_outdated: bool = False,
 ) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.campaigns.service import has_joined
+from portal.campaigns.participation import has_joined
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.drafting.finished_pdf import is_stored_pdf

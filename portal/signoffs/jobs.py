@@ -13,11 +13,11 @@ from portal.core.assurance import Assurance
 from portal.core.errors import Conflict
 from portal.identity.people.service import PERSON_RENAMED_JOB
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
-from portal.members import service as members
 from portal.members.people.access import ACCESS_ENDED_JOB
 from portal.members.people.replacement import SIGNER_REPLACED_JOB, list_members_with_leavers
 from portal.members.registry.service import MEMBER_RENAMED_JOB
 from portal.members.seats.authority import request_name_verification
+from portal.members.seats.service import list_person_seats
 from portal.signoffs.answers.company_names import request_name_confirmation
 from portal.signoffs.requests import dispatch, endings
 from portal.signoffs.rounds import closing, deadline_warning, progress, reminders
@@ -25,11 +25,11 @@ from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.queries import list_unissued_rounds
 from portal.signoffs.sign_on import announcements
 from portal.signoffs.signed_works import confirmation
-from portal.works import service as works
+from portal.works.lists.service import LIST_SUBMITTED_JOB
 
 
 def register_jobs(jobs: JobRegistry) -> None:
-    jobs.add_handler(Lane.fast, works.LIST_SUBMITTED_JOB, confirmation.handle_list_submitted)
+    jobs.add_handler(Lane.fast, LIST_SUBMITTED_JOB, confirmation.handle_list_submitted)
     jobs.add_handler(Lane.fast, MEMBER_RENAMED_JOB, _handle_member_renamed)
     jobs.add_handler(Lane.fast, ACCESS_ENDED_JOB, _handle_access_ended)
     jobs.add_handler(Lane.fast, SIGNER_REPLACED_JOB, _handle_signer_replaced)
@@ -109,7 +109,7 @@ def _handle_access_ended(act: Actor, payload: Mapping[str, Any]) -> None:
 
 def _handle_person_renamed(act: Actor, payload: Mapping[str, Any]) -> None:
     """Ask staff to verify the new name for each seat in which it prevents signing."""
-    for seat in db.fetch(members.list_person_seats, payload["person_id"]):
+    for seat in db.fetch(list_person_seats, payload["person_id"]):
         levels = {get_assurance(view.frame) for view in db.fetch(list_unissued_rounds, seat.member_id)}
         if seat.unverified or Assurance.strict in levels:
             db.run(request_name_verification, act, seat_id=seat.id)

@@ -23,7 +23,7 @@ from portal.signoffs.models import Decision, RollEntry, Round, RoundState
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests.former_signers import require_not_replaced_in_round
 from portal.signoffs.rounds.frame import has_schedule, list_issuer_ids
-from portal.works import service as works
+from portal.works.submissions.latest import get_latest_submission
 
 MAX_REASON: Final = 2_000
 """Maximum length of a reason, a reservation or its answer, in characters."""
@@ -126,7 +126,7 @@ def require_open(view: RoundView, act: Actor) -> None:
 
 def get_current_submission(session: Session, campaign_id: str, member_id: str) -> SubmissionRef:
     """Return the member's current works submission, or an empty one if it is missing or returned."""
-    latest = works.get_latest_submission(session, campaign_id, member_id)
+    latest = get_latest_submission(session, campaign_id, member_id)
     if latest is None or latest.state == "returned":
         return SubmissionRef()
     return SubmissionRef(latest.id, latest.digest, latest.count)

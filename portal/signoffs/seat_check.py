@@ -12,8 +12,9 @@ from portal.core.assurance import Assurance
 from portal.core.errors import Forbidden
 from portal.core.i18n.messages import msg
 from portal.core.permissions import POLICY, Permission, Role
-from portal.members import service as members
 from portal.members.authority_rules import is_same_person_name
+from portal.members.seats.authority import authority_record, lock_own_seat
+from portal.members.seats.service import list_active_seats
 from portal.signoffs.requests.grants import require_declared_authority
 from portal.signoffs.rounds.frame import get_assurance
 
@@ -40,12 +41,12 @@ def require_live_seat(
         return None
     if act.grant is not None:
         return require_declared_authority(session, act, permission, binding=binding)
-    seat = members.lock_own_seat(session, act, *POLICY[permission].roles)
+    seat = lock_own_seat(session, act, *POLICY[permission].roles)
     if seat is None:
         raise Forbidden(msg("You no longer have permission to do this."))
     if seat.renamed and frame is not None and get_assurance(frame) is Assurance.strict:
         raise Forbidden(msg("The association must verify your new name before you can sign this letter."))
-    return members.authority_record(session, seat.standing) if seat.standing else None
+    return authority_record(session, seat.standing) if seat.standing else None
 
 
 def is_same_person(act: Actor, person_id: str, name: str) -> bool:
@@ -62,7 +63,7 @@ def lacks_second_person(
     """Return True if a Strict round has nobody to confirm, with *permission*, what the actor enters."""
     return get_assurance(frame) is Assurance.strict and all(
         is_same_person(act, seat.person_id, seat.person_name)
-        for seat in members.list_active_seats(session, None, *POLICY[permission].roles)
+        for seat in list_active_seats(session, None, *POLICY[permission].roles)
     )
 
 
@@ -75,5 +76,5 @@ def needs_second_person(
     """
     if get_assurance(frame) is Assurance.strict:
         return True
-    seats = members.list_active_seats(session, None, *POLICY[permission].roles)
+    seats = list_active_seats(session, None, *POLICY[permission].roles)
     return any(seat.person_id != act.person_id for seat in seats)

@@ -13,151 +13,39 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import Participant, end_participation
 from portal.core.actor import Actor, require_permission, require_private_access
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
-from portal.members import service as members
+from portal.members.member_merge import list_represented_ids
 from portal.signoffs import tally as signoff_tally
 from portal.signoffs.answers import history as answer_history
 from portal.signoffs.answers import merged_entries
 from portal.signoffs.answers.narrowing import get_narrowed_answers
-from portal.signoffs.answers.preparation import (
-    PreparedAnswerView,
-    get_latest_prepared_answer,
-    prepare_answer,
-    requires_two_people,
-)
 from portal.signoffs.answers.recording import build_receipt_view
-from portal.signoffs.answers.reservations import answer_reservation, lift_reservation
-from portal.signoffs.answers.service import submit_signoff, withdraw_signoff
 from portal.signoffs.corrections.amendment_rules import AnswerValidity
-from portal.signoffs.countersigning.service import (
-    CountersignaturePreview,
-    countersign_letter,
-    preview_countersignature,
-    return_letter_to_drafting,
-)
 from portal.signoffs.dto import (
-    DeadlineExtension,
-    IssuanceSnapshot,
     ReceiptView,
-    ReminderView,
     RollLine,
     RoundView,
     SignoffView,
 )
-from portal.signoffs.models import APPROVALS, Decision, RollEntry, Round, RoundState, Signoff, Visibility
-from portal.signoffs.quorum.evaluation import Tally, Verdict
+from portal.signoffs.models import RollEntry, Round, RoundState, Signoff, Visibility
+from portal.signoffs.quorum.evaluation import Tally
 from portal.signoffs.receipts import document
-from portal.signoffs.receipts.document import DisplayedDigests
-from portal.signoffs.rounds.closing import (
-    abandon_letter,
-    cancel_round,
-    close_due_rounds,
-    close_round,
-    close_round_if_due,
-)
-from portal.signoffs.rounds.extension import (
-    extend_round,
-    find_demands_due_by,
-    get_deadline_extensions,
-    restrict_visibility,
-)
 from portal.signoffs.rounds.frame import restrict_to_supporter
-from portal.signoffs.rounds.freezing import freeze_for_issue
-from portal.signoffs.rounds.opening import add_to_roll, open_round
 from portal.signoffs.rounds.queries import (
     build_round_view,
-    find_carried_round,
     get_revision_by_digest,
-    get_roll,
     get_round_row,
     list_letter_rounds,
     list_round_rows,
     to_roll_line,
 )
-from portal.signoffs.rounds.reminders import get_reminder_history
 from portal.signoffs.rounds.signed_names import get_signed_roll
-from portal.signoffs.rounds.terms import RoundTerms
-from portal.signoffs.rounds.what_if import simulate_approvals
 from portal.signoffs.signed_works.confirmation import find_unsigned_lists
-from portal.signoffs.tally import (
-    current_signoffs,
-    get_pending_approvals,
-    get_tally,
-    get_verdict,
-    list_late_withdrawals,
-    list_signoff_history,
-)
-
-__all__ = [
-    "APPROVALS",
-    "CountersignaturePreview",
-    "DeadlineExtension",
-    "Decision",
-    "DisplayedDigests",
-    "IssuanceSnapshot",
-    "MemberBallot",
-    "PreparedAnswerView",
-    "ReceiptView",
-    "ReminderView",
-    "RollLine",
-    "RoundTerms",
-    "RoundView",
-    "SignoffView",
-    "Tally",
-    "Verdict",
-    "Visibility",
-    "abandon_letter",
-    "add_to_roll",
-    "answer_reservation",
-    "cancel_round",
-    "close_due_rounds",
-    "close_round",
-    "close_round_if_due",
-    "countersign_letter",
-    "current_signoffs",
-    "extend_round",
-    "find_carried_round",
-    "find_demands_due_by",
-    "find_letter_ballot",
-    "find_round_blocking_leave",
-    "freeze_for_issue",
-    "get_ballot",
-    "get_deadline_extensions",
-    "get_latest_prepared_answer",
-    "get_log_proof_text",
-    "get_own_ballot",
-    "get_pending_approvals",
-    "get_proof_document",
-    "get_receipt",
-    "get_reminder_history",
-    "get_roll",
-    "get_round",
-    "get_round_receipts",
-    "get_round_unchecked",
-    "get_tally",
-    "get_verdict",
-    "leave_campaign",
-    "lift_reservation",
-    "list_campaign_rounds",
-    "list_late_withdrawals",
-    "list_letter_rounds",
-    "list_open_rounds",
-    "list_signoff_history",
-    "open_round",
-    "prepare_answer",
-    "preview_countersignature",
-    "requires_two_people",
-    "restrict_visibility",
-    "return_letter_to_drafting",
-    "simulate_approvals",
-    "submit_signoff",
-    "withdraw_signoff",
-]
-
 
 CANNOT_LEAVE_MESSAGES: Final = {
     RoundState.open: msg(
@@ -239,7 +127,7 @@ def list_campaign_rounds(session: Session, act: Actor, *, campaign_id: str) -> t
     else:
         by_id = {
             view.id: view
-            for member_id in reversed(members.list_represented_ids(session, act))
+            for member_id in reversed(list_represented_ids(session, act))
             for view in _list_member_rounds(session, member_id)
         }
         rounds = [view for view in by_id.values() if view.campaign_id == campaign_id]
@@ -326,7 +214,7 @@ def get_receipt(session: Session, act: Actor, *, signoff_id: str) -> ReceiptView
     """Return a sign-off's receipt. Raises `NotFound` unless the actor is staff or of that member."""
     require_permission(act, Permission.signoff_read)
     row = db.get_row(session, Signoff, signoff_id)
-    if row is None or not (act.is_staff or row.member_id in members.list_represented_ids(session, act)):
+    if row is None or not (act.is_staff or row.member_id in list_represented_ids(session, act)):
         raise NotFound
     require_private_access(act, row.member_id)
     return build_receipt_view(session, row)
@@ -399,9 +287,7 @@ def _build_proofs(
     }
 
 
-def leave_campaign(
-    session: Session, act: Actor, *, campaign_id: str, reason: str = ""
-) -> campaigns.Participant:
+def leave_campaign(session: Session, act: Actor, *, campaign_id: str, reason: str = "") -> Participant:
     """Remove the acting member from a campaign. Raises `Conflict` if a round prevents it."""
     require_permission(act, Permission.campaign_leave, member_id=act.member_id)
     member_id = act.member_id or ""
@@ -409,9 +295,7 @@ def leave_campaign(
     campaigns.lock_campaign(session, campaign_id)
     if (round_ := find_round_blocking_leave(session, act, campaign_id=campaign_id)) is not None:
         raise Conflict(explain_blocked_leave(round_, act.at))
-    return campaigns.end_participation(
-        session, act, campaign_id=campaign_id, member_id=member_id, reason=reason
-    )
+    return end_participation(session, act, campaign_id=campaign_id, member_id=member_id, reason=reason)
 
 
 def find_round_blocking_leave(session: Session, act: Actor, *, campaign_id: str) -> RoundView | None:

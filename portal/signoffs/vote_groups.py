@@ -35,7 +35,8 @@ from portal.signoffs.models import (
     is_deferred,
     is_supporter_id,
 )
-from portal.signoffs.quorum.evaluation import VoteChoice, Voter, list_named_members
+from portal.signoffs.quorum.evaluation import VoteChoice, Voter
+from portal.signoffs.quorum.rules import list_named_members
 from portal.signoffs.rounds.queries import to_roll_line
 from portal.signoffs.rounds.signed_names import apply_signed_names
 

@@ -8,7 +8,7 @@ from typing import Final, Literal
 
 from sqlalchemy.orm import Session
 
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import list_participants
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
@@ -71,7 +71,7 @@ def list_last_answers(session: Session, act: Actor, status: CampaignStatus) -> l
             answers[key] = answer if answer.signoff else replace(answers.get(key, answer), line=answer.line)
             if view not in earlier or answer.line.is_supporter:
                 asked_ids.add(key)
-    for participant in campaigns.list_participants(session, status.campaign.id):
+    for participant in list_participants(session, status.campaign.id):
         own = answers.get(participant.member_id)
         if own and own.group == "unanswered" and participant.state in {"declined", "left"}:
             label = own.label if own.signoff else msg("Not taking part")

@@ -12,7 +12,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import select_participants
 from portal.drafting import read_confirmations
 from portal.members.contacts import select_members_with_address
 from portal.members.member_merge import select_merges
@@ -20,12 +20,12 @@ from portal.members.registry.ordering import select_member_names
 from portal.notifications.email_states import select_undelivered_addresses
 from portal.signoffs import vote_groups
 from portal.signoffs.requests.overview import select_locked_or_addressed
-from portal.works import service as works
+from portal.works.submissions.latest import select_latest_submission
 
 
 def _select_facts(campaign_id: str, revision_id: str, round_id: str) -> sa.Select[Any]:
-    invited, member = campaigns.select_participants(campaign_id), select_member_names()
-    submission = works.select_latest_submission(campaign_id, invited.c.member_id)
+    invited, member = select_participants(campaign_id), select_member_names()
+    submission = select_latest_submission(campaign_id, invited.c.member_id)
     size, submitted_at = (
         submission.with_only_columns(column).scalar_subquery() for column in submission.selected_columns
     )
@@ -66,7 +66,7 @@ def query_rows(campaign_id: str, revision_id: str, round_id: str, ids: tuple[str
 @db.prepared_query
 def query_names(campaign_id: str) -> sa.Executable:
     """Select what `sort_ids_by_name` needs for each invited member, in order of invitation."""
-    invited, member = campaigns.select_participants(campaign_id), select_member_names()
+    invited, member = select_participants(campaign_id), select_member_names()
     return (
         sa.select(member.c.id, member.c.names_json, member.c.reading)
         .join_from(invited, member, member.c.id == invited.c.member_id)
@@ -81,7 +81,7 @@ def query_order(campaign_id: str, letter_id: str, round_id: str, since: datetime
     ``is_suspect`` marks a member whose link is locked, or one of whose addresses any email has failed to
     reach after *since*. This is cheaper than checking whether its latest email failed.
     """
-    invited, member = campaigns.select_participants(campaign_id), select_member_names()
+    invited, member = select_participants(campaign_id), select_member_names()
     undelivered = sa.select(select_undelivered_addresses(since).cte().c[0])  # Read the emails only once.
     is_suspect = sa.or_(
         member.c.id.in_(select_locked_or_addressed(letter_id, undelivered)),

@@ -32,6 +32,8 @@ from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.corrections.amendment_rules import list_amendments_since
+from portal.signoffs.dto import RoundView, SignoffView
+from portal.signoffs.models import APPROVALS, Decision
 from portal.signoffs.requests import overview
 from portal.signoffs.requests.obstacles import map_obstacles
 from portal.signoffs.requests.service import get_case_signers
@@ -39,7 +41,6 @@ from portal.signoffs.requests.signer_fields import list_status_details
 from portal.signoffs.rounds.earlier_signers import find_earlier_answers, find_objectors
 from portal.signoffs.rounds.outstanding import list_withdrawn_ids
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
-from portal.signoffs.service import APPROVALS, Decision
 from portal.signoffs.signed_works.confirmation import find_unsigned_lists
 from portal.status import board_queries, filters, progress
 from portal.status.filters import rank_by_attention
@@ -47,9 +48,9 @@ from portal.status.last_contact import NO_CONTACT, LastContact, Signer, get_last
 from portal.status.progress import BoardRow, CampaignBoard, CampaignStatus, MemberProgress
 from portal.web.components.table_view import TableListing
 from portal.web.components.tables import TablePage, get_page_bounds
-from portal.works import service as works
+from portal.works.dto import SubmissionView
 from portal.works.lists.service import list_waiting_member_ids
-from portal.works.submissions.latest import mark_reopened
+from portal.works.submissions.latest import get_latest_submissions_for, mark_reopened
 
 Contacts = Mapping[str, LastContact]
 _EARLIER_ANSWER_LABELS = {
@@ -67,18 +68,18 @@ class CompanyRow:
     contact: LastContact
     answer: tuple[LazyMessage, str]
     """The label and tone of the answer."""
-    signoff: signoffs.SignoffView | None
+    signoff: SignoffView | None
     added_at: datetime | None
-    submission: works.SubmissionView | None
+    submission: SubmissionView | None
     has_unsigned_list: bool
-    late_round: signoffs.RoundView | None = None
+    late_round: RoundView | None = None
     """The supplement's round that the row describes, if the company was asked after issue."""
     must_sign_again: bool = False
     """Whether the company has yet to replace a signature that no longer counts."""
     has_left: bool = False
     has_own_answer: bool = False
     """Its latest answer was given in the portal, whether or not that still counts."""
-    latest: signoffs.SignoffView | None = None
+    latest: SignoffView | None = None
     """Its latest answer, whether or not that still counts."""
     has_waiting_list: bool = False
     has_removed_name: bool = False
@@ -120,7 +121,7 @@ def load_rows(
     page, contacts = loaded
     ids, round_ = tuple(line.member_id for line in page.rows), status.round
     late_rounds = _get_late_rounds(session, status)
-    latest: dict[str, signoffs.SignoffView] = {}
+    latest: dict[str, SignoffView] = {}
     removed_ids: set[str] = set()
     for view in filter(None, (round_, *list_late_rounds(session, status))):
         given = tally.get_latest_answers(session, view.id)
@@ -130,9 +131,7 @@ def load_rows(
     answers = {line.member_id: latest[line.member_id] for line in page.rows if line.answered_at}
     added_at = overview.get_late_additions(session, round_.id) if round_ else {}
     campaign = status.campaign
-    submissions = (
-        works.get_latest_submissions_for(session, campaign.id, ids) if campaign.collects_works else {}
-    )
+    submissions = get_latest_submissions_for(session, campaign.id, ids) if campaign.collects_works else {}
     unsigned = {}
     waiting: frozenset[str] = frozenset()
     if round_ and round_.leads_to_letter and round_.frozen_at is None:
@@ -167,9 +166,9 @@ def load_rows(
 
 def _find_outdated_answers(
     session: Session,
-    view: signoffs.RoundView,
+    view: RoundView,
     lines: Sequence[BoardRow],
-    latest: Mapping[str, signoffs.SignoffView],
+    latest: Mapping[str, SignoffView],
 ) -> dict[str, tuple[Decision, bool]]:
     """Return each decision that a new round or a correction left behind, and whether the text has changed."""
     earlier = find_earlier_answers(session, view) | {
@@ -295,7 +294,7 @@ def _get_other_letters_ids(session: Session, status: CampaignStatus) -> set[str]
     return late_ids - {line.member_id for line in get_roll(session, status.round.id)}
 
 
-def list_supplement_rounds(session: Session, status: CampaignStatus) -> list[signoffs.RoundView]:
+def list_supplement_rounds(session: Session, status: CampaignStatus) -> list[RoundView]:
     """Return every round of the issued letter's supplements, oldest first."""
     if not (status.issue and status.round and status.round.frozen_at):
         return []
@@ -304,7 +303,7 @@ def list_supplement_rounds(session: Session, status: CampaignStatus) -> list[sig
     return sorted(rounds, key=lambda view: view.id)
 
 
-def list_late_rounds(session: Session, status: CampaignStatus) -> list[signoffs.RoundView]:
+def list_late_rounds(session: Session, status: CampaignStatus) -> list[RoundView]:
     """Return the rounds that have added signatures to the issued letter or still can, oldest first."""
     return [
         view
@@ -313,7 +312,7 @@ def list_late_rounds(session: Session, status: CampaignStatus) -> list[signoffs.
     ]
 
 
-def _get_late_rounds(session: Session, status: CampaignStatus) -> dict[str, signoffs.RoundView]:
+def _get_late_rounds(session: Session, status: CampaignStatus) -> dict[str, RoundView]:
     """Return the last of `list_late_rounds` that asked each member."""
     return {
         line.member_id: view

@@ -20,8 +20,8 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.evidence import service as evidence
 from portal.letters.bundles import archive
-from portal.members import service as members
 from portal.members.names import get_order_rule_for_language, sort_members
+from portal.members.registry.service import member_names
 from portal.sending.sign_on.queue import find_queue
 from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import narrow_naming, narrow_signatures
@@ -37,18 +37,12 @@ from portal.status.last_contact import LastContact
 from portal.status.listings import apply_listings, map_listings
 from portal.status.progress import BoardRow
 from portal.tasks import service as tasks
-from portal.tasks.service import (
-    NextLink,
-    ProgressUnit,
-    TaskFile,
-    TaskHandler,
-    TaskProgress,
-    TaskResult,
-    TaskStep,
-    TempFileStore,
-)
-from portal.works import service as works
+from portal.tasks.dto import NextLink, ProgressUnit, TaskFile, TaskStep
+from portal.tasks.runner import TaskHandler, TaskProgress, TaskResult, TempFileStore
+from portal.works.fields.work import WorkListing
 from portal.works.formats import spreadsheet_export
+from portal.works.submissions.latest import get_latest_submissions
+from portal.works.submissions.service import get_submitted_rows
 
 CAMPAIGN_EXPORT_TASK: Final = "desk.tables"
 BOARD_COLUMNS: Final = (
@@ -356,8 +350,8 @@ def _collect_files(
                     letter_id=letter.id,
                     style=style,
                 )
-    submissions = works.get_latest_submissions(session, campaign_id)
-    names = members.member_names(session, list(submissions))
+    submissions = get_latest_submissions(session, campaign_id)
+    names = member_names(session, list(submissions))
     listings = map_listings(session, answers) if submissions else {}
     for number, (member_id, submission) in enumerate(sorted(submissions.items()), start=1):
         name = archive.sanitize_file_name(f"{number:03d}-{names.get(member_id, {}).get('en', '')}")
@@ -420,14 +414,14 @@ def _build_readme(
 
 def _write_works_csv(
     act: Actor,
-    listings: Mapping[tuple[str, str], works.WorkListing],
+    listings: Mapping[tuple[str, str], WorkListing],
     *,
     campaign_id: str,
     member_id: str,
     submission_id: str,
 ) -> bytes:
     rows = db.read(
-        works.get_submitted_rows,
+        get_submitted_rows,
         act,
         campaign_id=campaign_id,
         member_id=member_id,

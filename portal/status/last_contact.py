@@ -15,19 +15,20 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting.discussion.policy import query_contributions
 from portal.drafting.follow_ups import list_supplement_ids
-from portal.members import service as members
 from portal.members.contacts import query_invitees
+from portal.members.dto import SeatView
+from portal.members.seats.service import get_active_seats_by_member
 from portal.notifications import outbox
 from portal.notifications.declarations import EMAILS
 from portal.notifications.email_states import REFUSAL_GRACE, get_email_state
-from portal.signoffs import service as signoffs
+from portal.signoffs.dto import ReminderView
 from portal.signoffs.requests.obstacles import Obstacle, map_obstacles
 from portal.signoffs.requests.overview import query_signers
 from portal.signoffs.requests.signer_fields import list_status_details
-from portal.signoffs.rounds.reminders import choose_signing_users
+from portal.signoffs.rounds.reminders import choose_signing_users, get_reminder_history
 from portal.status.progress import BoardRow, CampaignBoard, MemberProgress
 
-_SeatsByMember = Mapping[str, Sequence[members.SeatView]]
+_SeatsByMember = Mapping[str, Sequence[SeatView]]
 
 PROGRESS_LABELS: Final[Mapping[MemberProgress, tuple[LazyMessage, str]]] = {
     MemberProgress.planned: (msg("Not asked yet"), "plain"),
@@ -84,7 +85,7 @@ class LastContact:
     code: str
     """The machine-readable type: the email's template, ``commented``, or the member's progress state."""
     lost: tuple[str, ...] = ()
-    reminders: tuple[signoffs.ReminderView, ...] = ()
+    reminders: tuple[ReminderView, ...] = ()
     signers: tuple[Signer, ...] = ()
     """The holder of the personal link, or else the signatories, managers or invitees. Undelivered first."""
     comments: int | None = None
@@ -105,10 +106,10 @@ def get_last_contacts(session: Session, act: Actor, board: CampaignBoard) -> Map
     """Return the last contact of each row by member id, in a fixed number of queries."""
     require_permission(act, Permission.board_read)
     member_ids = tuple(line.member_id for line in board.lines)
-    seats = members.get_active_seats_by_member(session, member_ids)
+    seats = get_active_seats_by_member(session, member_ids)
     messages = _get_latest_messages(session, board, seats)
     signers = _get_signers(session, board, member_ids, seats)
-    history = signoffs.get_reminder_history(session, board.round.id) if board.round else {}
+    history = get_reminder_history(session, board.round.id) if board.round else {}
     rows = query_contributions(session, board.letter.id) if board.letter else ()
     contributions = {row.member_id: row for row in rows}
     obstacles = map_obstacles(session, board.round.id) if board.round else {}
@@ -149,7 +150,7 @@ def _list_undelivered(
 def _find_last_event(
     line: BoardRow,
     commented_at: datetime | None,
-    reminders: Iterable[signoffs.ReminderView],
+    reminders: Iterable[ReminderView],
     signers: Iterable[Signer],
     mails: Iterable[outbox.LatestMessage],
 ) -> tuple[datetime | None, LazyMessage, str]:

@@ -14,7 +14,7 @@ from portal.signoffs.consents import fit_consents
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.signed_works.snapshots import build_round_schedule, get_signed_submissions
 from portal.status.answers import LastAnswer
-from portal.works.service import WorkListing, WorkRow
+from portal.works.fields.work import WorkListing, WorkRow
 
 _WIDEST_FIRST: Final = tuple(WorkListing)
 _LIMITS: Final = {"public": WorkListing.public, "addressee": WorkListing.addressee}

@@ -14,9 +14,10 @@ from portal.core.actor import Actor
 from portal.drafting import service as drafting
 from portal.letters.dto import IssueView
 from portal.letters.service import list_campaign_issues
-from portal.members import service as members
+from portal.members.dto import InvitationView
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.overview import RoundOverview, get_round_overview
+from portal.signoffs.rounds.queries import list_letter_rounds
 from portal.status import progress, todo
 from portal.status.progress import CampaignStatus
 from portal.status.todo import CampaignTodos
@@ -28,12 +29,12 @@ class StatusPage:
 
     status: CampaignStatus
     todos: CampaignTodos
-    invitations: tuple[members.InvitationView, ...]
+    invitations: tuple[InvitationView, ...]
     """The invitations of the letter's companies that need attention."""
     signing: RoundOverview | None
     is_outdated: bool
     """Whether the letter has been sent again since this round, for signature or for comments."""
-    invited_officers: tuple[members.InvitationView, ...] = ()
+    invited_officers: tuple[InvitationView, ...] = ()
     has_offline_answers: bool = False
     earlier_issues: tuple[IssueView, ...] = ()
     """The case's letters that were issued before this one, without their supplements."""
@@ -103,7 +104,7 @@ def get_round_status_page(
     campaign = campaigns.get_campaign(session, act, round_.campaign_id)
     letter = drafting.load_letter(session, round_.letter_id)
     status = progress.get_letter_status(session, act, campaign, letter, round_)
-    latest = signoffs.list_letter_rounds(session, letter.id)[0]
+    latest = list_letter_rounds(session, letter.id)[0]
     return StatusPage(
         status,
         todo.get_campaign_todos(session, act, status, today),
@@ -127,7 +128,7 @@ def _list_earlier_issues(session: Session, status: CampaignStatus) -> tuple[Issu
 
 def _list_invitation_tasks(
     session: Session, act: Actor, status: CampaignStatus
-) -> tuple[members.InvitationView, ...]:
+) -> tuple[InvitationView, ...]:
     # Once the letter has gone out, its own emails show which addresses work. Joining is optional.
     is_sent = status.round or status.circulation
     invitations = [

@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import count_participants
 from portal.core.actor import Actor, require_permission
 from portal.core.letter.layouts import prints_lists_as_signed
 from portal.core.permissions import Permission
@@ -21,17 +22,18 @@ from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.members.names import get_order_rule_for_language, sort_members
 from portal.members.registry.ordering import sort_ids_by_name
-from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.corrections.amendment_rules import AnswerValidity
+from portal.signoffs.dto import RoundView
 from portal.signoffs.quorum.evaluation import Verdict, VoteChoice
 from portal.signoffs.requests.stage import Circulation, find_circulation
 from portal.signoffs.rounds.outstanding import list_withdrawn_ids
 from portal.signoffs.rounds.progress import is_finished
+from portal.signoffs.rounds.queries import list_letter_rounds
 from portal.signoffs.vote_groups import AnswerReader
 from portal.status import board_queries
 from portal.status.stages import LetterStage
-from portal.works import service as works
+from portal.works.claims.service import count_open_claims
 
 
 class MemberProgress(StrEnum):
@@ -97,7 +99,7 @@ class CampaignStatus:
 
     campaign: campaigns.CampaignView
     letter: drafting.LetterView | None
-    round: signoffs.RoundView | None
+    round: RoundView | None
     verdict: Verdict | None
     issue: IssueView | None
     asked: int
@@ -176,9 +178,7 @@ def _choose_letter(session: Session, candidates: Sequence[drafting.LetterView]) 
 
 def _is_vote_in_progress(session: Session, letter_id: str) -> bool:
     """Return True if the letter's vote is open, or carried but the letter is not yet issued."""
-    last_round = max(
-        signoffs.list_letter_rounds(session, letter_id), key=lambda round_: round_.number, default=None
-    )
+    last_round = max(list_letter_rounds(session, letter_id), key=lambda round_: round_.number, default=None)
     if last_round is None or letters.find_letter_issue(session, letter_id) is not None:
         return False
     countersigning = last_round.countersigning
@@ -204,7 +204,7 @@ def get_campaign_status(
         originals, key=lambda letter: letter.number, default=None
     )
     status = get_letter_status(session, act, campaign, letter)
-    return replace(status, asked=campaigns.count_participants(session, campaign_id)) if with_asked else status
+    return replace(status, asked=count_participants(session, campaign_id)) if with_asked else status
 
 
 def get_letter_status(
@@ -212,11 +212,11 @@ def get_letter_status(
     act: Actor,
     campaign: campaigns.CampaignView,
     letter: drafting.LetterView | None,
-    round_: signoffs.RoundView | None = None,
+    round_: RoundView | None = None,
 ) -> CampaignStatus:
     """Return the status of one of a campaign's letters in *round_*, by default its latest. ``asked`` is 0."""
     require_permission(act, Permission.board_read)
-    rounds = signoffs.list_letter_rounds(session, letter.id) if letter else ()
+    rounds = list_letter_rounds(session, letter.id) if letter else ()
     round_ = round_ or db.first_or_none(rounds)
     verdict = tally.get_displayed_verdict(session, round_, act.at) if round_ else None
     may_be_issued = any(view.state != "open" for view in rounds)
@@ -229,9 +229,7 @@ def get_letter_status(
         verdict=verdict,
         issue=letters.find_letter_issue(session, letter.id) if letter and may_be_issued else None,
         asked=0,
-        claims=works.count_open_claims(session, campaign.id)
-        if campaign.collects_works and omits_disputed
-        else 0,
+        claims=count_open_claims(session, campaign.id) if campaign.collects_works and omits_disputed else 0,
         objections_until=tally.get_objection_deadline(session, round_, act.at) if round_ else None,
         circulation=_find_circulation(session, letter, db.first_or_none(rounds)) if letter else None,
         is_finished=round_ is not None and has_all_answers and is_finished(session, round_, act.at),
@@ -242,14 +240,14 @@ def get_letter_status(
     )
 
 
-def _needs_decision(round_: signoffs.RoundView, verdict: Verdict, at: datetime) -> bool:
+def _needs_decision(round_: RoundView, verdict: Verdict, at: datetime) -> bool:
     if round_.state != "open" or round_.superseded or round_.decision_due is None:
         return False
     return round_.deadline <= at < round_.decision_due and (round_.is_paused or not verdict.reached)
 
 
 def _find_circulation(
-    session: Session, letter: drafting.LetterView, round_: signoffs.RoundView | None
+    session: Session, letter: drafting.LetterView, round_: RoundView | None
 ) -> Circulation | None:
     """Return the open request for comments. Publishing a first draft to invited members is one too.
 
@@ -266,11 +264,7 @@ def _find_circulation(
         session, letter.id, since=round_.opened_at if round_ else letter.created_at
     ):
         return circulation
-    return (
-        Circulation()
-        if round_ is None and campaigns.count_participants(session, letter.campaign_id)
-        else None
-    )
+    return Circulation() if round_ is None and count_participants(session, letter.campaign_id) else None
 
 
 def list_board_member_ids(session: Session, act: Actor, campaign_id: str) -> list[str]:

@@ -27,15 +27,17 @@ from portal.letters.dto import IssueView
 from portal.letters.register.queries import select_any_issue
 from portal.letters.service import get_embargo_end
 from portal.letters.signer_summary import find_letter_withdrawal
-from portal.members import service as members
 from portal.members.aliases import select_any_alias
+from portal.members.dto import InvitationView
 from portal.members.invitations.officers import list_invited_officers
-from portal.members.invitations.referrals import select_any_unsettled
+from portal.members.invitations.referrals import list_invitations_needing_action, select_any_unsettled
+from portal.members.registry.service import load_member
 from portal.members.seats.authority import select_pending_claim_count
-from portal.signoffs import service as signoffs
+from portal.members.seats.service import list_active_seats
 from portal.signoffs import tally
 from portal.signoffs.answers.company_names import list_unconfirmed_names
 from portal.signoffs.answers.signer_names import describe_unconfirmed_signers
+from portal.signoffs.dto import RoundView
 from portal.signoffs.offline.queries import list_offline_answers, select_any_answer
 from portal.signoffs.sign_on.models import select_pending_count
 from portal.signoffs.sign_on.name_checks import list_corrections
@@ -131,21 +133,19 @@ def _query_general() -> sa.Executable:
     )
 
 
-def list_invitation_todos(session: Session, act: Actor) -> tuple[members.InvitationView, ...]:
+def list_invitation_todos(session: Session, act: Actor) -> tuple[InvitationView, ...]:
     """Return the invitations that need the actor's attention. Shares a query with `list_general_todos`."""
     [pending] = _query_general(session)
-    return members.list_invitations_needing_action(session, act) if pending.has_invitations else ()
+    return list_invitations_needing_action(session, act) if pending.has_invitations else ()
 
 
-def list_awaited_officers(session: Session, status: CampaignStatus) -> tuple[members.InvitationView, ...]:
+def list_awaited_officers(session: Session, status: CampaignStatus) -> tuple[InvitationView, ...]:
     """Return the invited officers, if an unissued letter cannot be countersigned without them."""
     round_ = status.round
     if status.issue or not (round_ and round_.leads_to_letter and _query_general(session)[0].has_invitations):
         return ()
     invited = list_invited_officers(session)
-    is_short = (
-        invited and len(members.list_active_seats(session, None, Role.officer)) < round_.officers_needed
-    )
+    is_short = invited and len(list_active_seats(session, None, Role.officer)) < round_.officers_needed
     return invited if is_short else ()
 
 
@@ -208,9 +208,7 @@ def get_next_step(board: CampaignStatus, person_id: str | None = None) -> TodoIt
     return TodoItem(message, "sending.review", values, msg("Review and send"), Permission.round_open)
 
 
-def _get_signing_step(
-    status: CampaignStatus, round_: signoffs.RoundView, person_id: str | None
-) -> TodoItem | None:
+def _get_signing_step(status: CampaignStatus, round_: RoundView, person_id: str | None) -> TodoItem | None:
     """Return the next step for a letter that has been sent: close signing, countersign or issue."""
     values = {"round_id": round_.id}
     if status.needs_decision:
@@ -271,7 +269,7 @@ def _query_pending(campaign_id: str, letter_id: str, round_id: str) -> sa.Execut
     )
 
 
-def has_offline_answers(session: Session, round_: signoffs.RoundView) -> bool:
+def has_offline_answers(session: Session, round_: RoundView) -> bool:
     """Return True if staff recorded any answer in the round. Shares a query with `get_campaign_todos`."""
     [pending] = _query_pending(session, round_.campaign_id, round_.letter_id, round_.id)
     return bool(pending.has_offline_answers)
@@ -362,7 +360,7 @@ def _list_correction_todos(session: Session, act: Actor, status: CampaignStatus)
             )
 
 
-def _list_name_todos(session: Session, round_: signoffs.RoundView) -> Iterable[TodoItem]:
+def _list_name_todos(session: Session, round_: RoundView) -> Iterable[TodoItem]:
     """Yield a task for each company that has signed, and has yet to confirm a corrected name."""
     messages = list(describe_unconfirmed_signers(session, round_))
     for member_id, old, new in list_unconfirmed_names(session, round_):
@@ -426,9 +424,7 @@ def _list_discussion_todos(act: Actor, letter_id: str, open_count: int) -> Itera
         )
 
 
-def _list_offline_answer_todos(
-    session: Session, act: Actor, round_: signoffs.RoundView
-) -> Iterable[TodoItem]:
+def _list_offline_answer_todos(session: Session, act: Actor, round_: RoundView) -> Iterable[TodoItem]:
     """Yield a task for offline answers that a colleague recorded and a second person must confirm."""
     answers = list_offline_answers(session, act, round_id=round_.id)
     pending_count = sum(
@@ -571,7 +567,7 @@ def _list_supplement_todos(session: Session, act: Actor, board: CampaignStatus) 
 def _list_withdrawal_todos(session: Session, issue: IssueView) -> Iterable[TodoItem]:
     """Yield a task for members that withdrew from the issued letter, until a supplement records it."""
     if withdrawals := supplements.list_unrecorded_withdrawals(session, issue):
-        names = [multilingual_message(members.load_member(session, key).names) for key in withdrawals]
+        names = [multilingual_message(load_member(session, key).names) for key in withdrawals]
         yield TodoItem(
             msg_plural(
                 "%(n)s signatory has withdrawn its signature from %(reference)s since the reference number "

@@ -11,7 +11,8 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, message_from_json, msg
 from portal.core.state_machine import transition
-from portal.identity import service as identity
+from portal.identity.people.credentials import has_credentials
+from portal.identity.people.service import get_people
 from portal.jobs import queue
 from portal.notifications import outbox
 from portal.tasks.dto import TaskFile
@@ -62,7 +63,7 @@ def send_completion_email(session: Session, act: Actor, *, errand_id: str) -> No
         return
     if row.seen_at is not None and row.ended_at - row.asked_at <= LONG_TASK_THRESHOLD:
         return
-    person = identity.get_people(session, [row.person_id]).get(row.person_id)
+    person = get_people(session, [row.person_id]).get(row.person_id)
     if person is None or person.disabled:
         return
     outbox.enqueue_message(
@@ -77,7 +78,7 @@ def send_completion_email(session: Session, act: Actor, *, errand_id: str) -> No
             "title": message_from_json(row.title).render(person.language),
             "said": message_from_json(row.said).render(person.language) if row.said else "",
             "is_done": row.state is TaskState.done,
-            "by_link": not identity.has_credentials(session, person.id),
+            "by_link": not has_credentials(session, person.id),
             "has_file": row.file_digest is not None,
         },
     )

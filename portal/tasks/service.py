@@ -17,54 +17,8 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.jobs import queue
-from portal.tasks.completion import NOTIFY_JOB, finish_tracking
-from portal.tasks.dto import NextLink, ProgressUnit, TaskFile, TaskStep, TaskView, to_task_view
+from portal.tasks.dto import NextLink, TaskFile, TaskStep, TaskView, to_task_view
 from portal.tasks.models import MAX_TASK_KEY_LENGTH, TASK_TRANSITIONS, Task, TaskState
-from portal.tasks.runner import (
-    JobProgress,
-    TaskHandler,
-    TaskProgress,
-    TaskResult,
-    TaskStopped,
-    TempFileStore,
-    clean_up_tasks,
-    has_expired_tasks,
-    make_notify_handler,
-    make_run_handler,
-)
-
-__all__ = [
-    "NOTIFY_JOB",
-    "RUN_JOB",
-    "JobProgress",
-    "NextLink",
-    "ProgressUnit",
-    "TaskFile",
-    "TaskHandler",
-    "TaskProgress",
-    "TaskResult",
-    "TaskState",
-    "TaskStep",
-    "TaskStopped",
-    "TaskView",
-    "TempFileStore",
-    "cancel_task",
-    "clean_up_tasks",
-    "enqueue_task",
-    "expire_task_files",
-    "find_task_by_key",
-    "finish_tracking",
-    "get_task",
-    "get_task_file",
-    "has_expired_tasks",
-    "list_open_payloads",
-    "list_own_tasks",
-    "list_unseen_tasks",
-    "make_notify_handler",
-    "make_run_handler",
-    "mark_task_seen",
-    "track_job",
-]
 
 RUN_JOB: Final = "errands.do"
 """Job kind that runs a task."""

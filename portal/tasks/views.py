@@ -16,7 +16,8 @@ from portal.core.errors import Conflict
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.tasks import service
-from portal.tasks.service import ProgressUnit, TaskState, TaskView
+from portal.tasks.dto import ProgressUnit, TaskView
+from portal.tasks.models import TaskState
 from portal.web.access import route
 from portal.web.context import current_actor, get_signed_in_user
 from portal.web.hooks import get_hooks

@@ -19,7 +19,7 @@ from portal.core.permissions import Permission
 if TYPE_CHECKING:
     from portal.drafting.readiness.context import CheckResult
     from portal.evidence.service import ExpectedExhibit
-    from portal.identity.service import SsoRegistry
+    from portal.identity.sso.login import SsoRegistry
     from portal.notifications.failures.resend import ResendPolicy
     from portal.signoffs.rounds.readiness import SealFacts
 

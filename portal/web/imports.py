@@ -1,7 +1,7 @@
 """The import preview that all table types share: what its macros show, and how its forms are parsed.
 
-The macros are in ``templates/table_imports/preview.html``. Each of their forms has a hidden field that holds the
-choices made so far and how the table was read, so the server needs no state between requests.
+The macros are in ``templates/table_imports/preview.html``. Each of their forms has a hidden field that holds
+the choices made so far and how the table was read, so the server needs no state between requests.
 """
 
 from __future__ import annotations

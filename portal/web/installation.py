@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from flask import current_app
 
-from portal.config import Settings
+from portal.config.settings import Settings
 
 if TYPE_CHECKING:
     from portal.audit.keys import LogKey

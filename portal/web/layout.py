@@ -16,7 +16,7 @@ from flask_babel import Babel
 from flask_babel import lazy_gettext as _l
 from flask_login import current_user
 
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.i18n.messages import LANGUAGES, TRANSLATIONS
 from portal.core.permissions import POLICY, Permission
 from portal.web import assets
@@ -36,11 +36,9 @@ from portal.web.form_recovery import get_return_path
 from portal.web.forms import render_seat_field
 from portal.web.hooks import get_hooks
 from portal.web.jinja import environment, filters
-from portal.web.jinja.filters import finalize, get_native_language_name
+from portal.web.jinja.filters import get_native_language_name
 from portal.web.local_access import is_demo_available, is_inbox_available
 from portal.web.parameters import add_query, validate_local_path
-
-__all__ = ["CALENDAR_CHOICES", "LANGUAGE_NAMES", "NAVIGATION", "NavigationItem", "finalize", "init"]
 
 bp = Blueprint("layout", __name__)
 

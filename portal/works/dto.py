@@ -8,12 +8,13 @@ from datetime import datetime
 
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage
+from portal.table_imports.spreadsheets.table import ReadOptions
 from portal.table_imports.tables.choices import ImportChoices
 from portal.table_imports.tables.report import ImportReport
 from portal.works.claim_rules import ClaimAnswer, ClaimResolution, ClaimRuling, MemberClaimStatus
 from portal.works.fields.columns import ColumnMapping, WorkField
 from portal.works.fields.work import WorkListing, WorkRow
-from portal.works.formats.spreadsheet import ReadOptions, RowProblem
+from portal.works.formats.row_validation import RowProblem
 from portal.works.models import ListState
 
 

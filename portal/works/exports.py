@@ -18,22 +18,15 @@ from portal.core.actor import Actor
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
-from portal.members import service as members
 from portal.members.dto import original_language
+from portal.members.registry.service import load_members
 from portal.tasks import service as tasks
-from portal.tasks.service import (
-    NextLink,
-    ProgressUnit,
-    TaskFile,
-    TaskHandler,
-    TaskProgress,
-    TaskResult,
-    TaskStep,
-    TempFileStore,
-)
+from portal.tasks.dto import NextLink, ProgressUnit, TaskFile, TaskStep
+from portal.tasks.runner import TaskHandler, TaskProgress, TaskResult, TempFileStore
 from portal.works import models
 from portal.works.fields.validation import WorkColumns
 from portal.works.formats import spreadsheet, spreadsheet_export, tdmrep
+from portal.works.formats.progress import RowProgressCallback, ignore_progress
 from portal.works.lists import service as lists
 from portal.works.repository import iter_canonical_rows, to_stored_columns
 from portal.works.submissions import service as submissions
@@ -141,7 +134,7 @@ def load_export_content(
         rows = lists.get_draft_works(session, act, **scope)
     else:
         rows = submissions.get_submitted_rows(session, act, **scope, submission_id=submission_id)
-    member = members.load_members(session, [member_id])[member_id]
+    member = load_members(session, [member_id])[member_id]
     name = member.names[original_language(member.names, member.country)]
     return WorksExportContent(rows, tdmrep.TdmRightsHolder(name, member.contact_email))
 
@@ -159,7 +152,7 @@ def write_works_export(
     given: WorksExportContent,
     kind: str,
     language: str,
-    told: spreadsheet.RowProgressCallback = spreadsheet.ignore_progress,
+    told: RowProgressCallback = ignore_progress,
 ) -> bytes:
     """Write a file in format *kind*, a key of `EXPORT_FORMATS`.
 

@@ -9,20 +9,22 @@ from portal.jobs.registry import JobRegistry, Lane, throttle_check
 from portal.lib.storage.store import FileStore
 from portal.tasks.runner import TaskHandler
 from portal.works import exports, tasks
-from portal.works import service as works
 from portal.works.claims import open_count
+from portal.works.claims.emails import notify_new_claims
 from portal.works.published_lists.tasks import (
     CHECK_TASK,
     PREVIEW_TASK,
     make_check_handler,
     make_preview_handler,
 )
+from portal.works.search.service import INDEX_SUBMISSION_JOB, handle_index_submission
 from portal.works.submissions import changes
+from portal.works.submissions.service import NOTIFY_CLAIMS_JOB
 
 
 def register_jobs(jobs: JobRegistry) -> None:
-    jobs.add_handler(Lane.slow, works.INDEX_SUBMISSION_JOB, works.handle_index_submission)
-    jobs.add_handler(Lane.slow, works.NOTIFY_CLAIMS_JOB, works.notify_new_claims)
+    jobs.add_handler(Lane.slow, INDEX_SUBMISSION_JOB, handle_index_submission)
+    jobs.add_handler(Lane.slow, NOTIFY_CLAIMS_JOB, notify_new_claims)
     period = timedelta(seconds=30)
     jobs.add_periodic(
         Lane.slow,

@@ -19,8 +19,8 @@ from portal.campaigns.member_merge import format_campaign_title
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.members.merge_plan import MergePlan
+from portal.works.fields.schema import MAX_ROWS
 from portal.works.fields.validation import WorkColumns, apply_default_consent
-from portal.works.formats.spreadsheet import MAX_ROWS
 from portal.works.lists import undo
 from portal.works.lists.dropped_restrictions import move_restrictions
 from portal.works.lists.service import (

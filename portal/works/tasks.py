@@ -12,24 +12,17 @@ from typing import Any, Final
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import require_joined
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
+from portal.table_imports.spreadsheets.table import ReadError
 from portal.tasks import service as tasks
-from portal.tasks.service import (
-    NextLink,
-    ProgressUnit,
-    TaskFile,
-    TaskHandler,
-    TaskProgress,
-    TaskResult,
-    TaskStep,
-    TempFileStore,
-)
+from portal.tasks.dto import NextLink, ProgressUnit, TaskFile, TaskStep
+from portal.tasks.runner import TaskHandler, TaskProgress, TaskResult, TaskStopped, TempFileStore
 from portal.works.dto import SubmissionView
 from portal.works.formats import error_report, spreadsheet
 from portal.works.formats.spreadsheet import WorksImportOptions
@@ -70,7 +63,7 @@ def enqueue_read_upload(
     *wanted* holds the import options. The finished task links to the preview.
     """
     require_permission(act, Permission.works_upload, member_id=member_id)
-    campaigns.require_joined(session, campaign_id, member_id, or_invited=True)
+    require_joined(session, campaign_id, member_id, or_invited=True)
     options = (wanted or WorksImportOptions()).as_json()
     return tasks.enqueue_task(
         session,
@@ -105,7 +98,7 @@ def make_read_upload_handler(files: TempFileStore) -> TaskHandler:
         try:
             options = spreadsheet.import_options_from_json(payload["wanted"], saved_columns)
             result, comparison = _read_and_stage(act, scope, data, options, upload_id, progress)
-        except (PortalError, tasks.TaskStopped):
+        except (PortalError, TaskStopped):
             db.run(uploads.delete_staged_rows, act, upload_id=upload_id)
             raise
 
@@ -144,7 +137,7 @@ def _read_and_stage(
     progress.step(0)
     try:
         result = spreadsheet.read_works_file(data, report_progress, options)
-    except spreadsheet.ReadError as error:
+    except ReadError as error:
         raise _add_line_number(error) from error
     progress.step(2)
     comparison = db.read(uploads.compare_upload, act, **scope, result=result, told=progress)
@@ -164,12 +157,12 @@ def _read_and_stage(
     return result, comparison
 
 
-def _add_line_number(error: spreadsheet.ReadError) -> PortalError:
+def _add_line_number(error: ReadError) -> PortalError:
     """Add the line number to the error's message, as a task has no form to display it in."""
     if not error.line:
         return error
     message = msg("%(what)s (line %(line)s)", what=error.sentence, line=error.line)
-    return spreadsheet.ReadError(message, line=error.line, column=error.column)
+    return ReadError(message, line=error.line, column=error.column)
 
 
 def _read_summary_message(rows: int, invalid_count: int) -> LazyMessage:
@@ -299,7 +292,7 @@ def import_message(count: int, *, add: bool) -> LazyMessage:
 def enqueue_duplicate_scan(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> str:
     """Enqueue a scan of the member's long list for duplicates, and return the task ID."""
     require_permission(act, Permission.works_edit, member_id=member_id)
-    campaigns.require_joined(session, campaign_id, member_id)
+    require_joined(session, campaign_id, member_id)
     return tasks.enqueue_task(
         session,
         act,

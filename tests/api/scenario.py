@@ -15,16 +15,16 @@ from portal.api.auth import tokens
 from portal.api.rest.operations import API_PREFIX, Operation
 from portal.api.rest.scopes import Scope
 from portal.app import create_app
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting.composition import brief as briefs
 from portal.drafting.wizard import examples
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.seats.service import add_seat
 from portal.rehearsal import demo, scenario
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.opening import open_round
 from tests.application import demo_after_issue
 
 TABLES = {
@@ -55,9 +55,7 @@ def create_api_app(folder: Path, url: str = "") -> Flask:
     revision = scenario.publish_draft(
         act, campaign_id, briefs.brief_from_toml(brief().encode(), "brief"), "Once more."
     )
-    db.run(
-        signoffs.open_round, act, letter_id=revision.letter_id, rule="1", deadline=act.at + timedelta(days=3)
-    )
+    db.run(open_round, act, letter_id=revision.letter_id, rule="1", deadline=act.at + timedelta(days=3))
     return app
 
 
@@ -83,11 +81,9 @@ def operation_path(operation: Operation) -> str:
 
 def create_user(*roles: Role, member_id: str | None = None) -> Actor:
     """Create another staff user, or a user of *member_id*, and return their actor."""
-    person = db.run(
-        identity.create_person, now(), email=f"{new_id()}@alliance.example", name="霧島 光", language="en"
-    )
+    person = db.run(create_person, now(), email=f"{new_id()}@alliance.example", name="霧島 光", language="en")
     seat = db.run(
-        members.add_seat, now(), person_id=person.id, member_id=member_id, roles=roles or [Role.case_manager]
+        add_seat, now(), person_id=person.id, member_id=member_id, roles=roles or [Role.case_manager]
     )
     return scenario.actor_for_seat(seat, now().at)
 

@@ -8,7 +8,7 @@ import pytest
 from portal import db
 from portal.core.permissions import Role
 from portal.lib.pdf.uploads.service import CleanedPdf
-from portal.members.service import update_association_settings
+from portal.members.registry.service import update_association_settings
 from tests.api import scenario
 from tests.drafting.letters import ENGLISH, FINISHED, export_to_word, import_document
 from tests.support.pdf_files import make_pdf

@@ -17,11 +17,12 @@ import pytest
 from authlib.integrations.requests_client import OAuth2Session
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation
 from portal.core.permissions import Role
-from portal.members.service import update_association_settings
+from portal.members.registry.service import update_association_settings
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
+from portal.signoffs.countersigning.service import countersign_letter
 from tests.api import scenario as api_scenario
 from tests.application import demo_after_issue
 from tests.support.issuing import issue_letter
@@ -92,9 +93,7 @@ def test_generated_client_runs_campaign_from_import_to_response(portal, call):
     assert call("campaigns.download_exhibit", exhibit.id).payload.read() == b"clip"
 
     for item, title in zip(signers, ("Harbour", "Lantern", "Snowfield"), strict=True):
-        db.run(
-            campaigns.answer_invitation, item, campaign_id=campaign.id, member_id=item.member_id, join=True
-        )
+        db.run(answer_invitation, item, campaign_id=campaign.id, member_id=item.member_id, join=True)
         scenario.submit_works_file(item, campaign.id, f"title,kind\n{title},film\n".encode(), "works.csv")
     for submission in call("works.list_submissions", campaign.id).items:
         assert call("works.accept_submission", submission.id).state == "accepted"
@@ -136,7 +135,7 @@ def test_generated_client_runs_campaign_from_import_to_response(portal, call):
     officer = demo_after_issue._staff(Role.officer)
     frame = db.read(signoffs.get_round, officer, round_id=vote.id).frame_digest
     db.run(
-        signoffs.countersign_letter,
+        countersign_letter,
         officer,
         round_id=vote.id,
         revision_digest=revision.digest,

@@ -11,10 +11,10 @@ from portal.api.v1 import members as operations
 from portal.core.errors import Forbidden
 from portal.core.permissions import Role
 from portal.db.sessions import ReadOnlySession
-from portal.members import service as members
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.service import choose_signer
-from portal.members.registry.importer import save_import_columns
+from portal.members.registry import importer
+from portal.members.registry.importer import plan_import, save_import_columns
 from tests.api import scenario
 from tests.bench.query_counter import count_queries
 from tests.conftest import make_actor
@@ -173,7 +173,7 @@ def run_before_writing(monkeypatch, action):
 
 def test_import_is_planned_outside_the_write_transaction_and_not_for_a_retry(api):
     body, headers = preview_body(api), {"Idempotency-Key": "1"}
-    with mock.patch.object(members, "plan_import", wraps=members.plan_import) as plan:
+    with mock.patch.object(importer, "plan_import", wraps=plan_import) as plan:
         first, retry = (api.post(IMPORT, json=body, headers=headers) for _ in range(2))
     assert (retry.json, retry.headers["Idempotent-Replayed"]) == (first.json, "true")
     assert [isinstance(call.args[0], ReadOnlySession) for call in plan.call_args_list] == [True]

@@ -12,7 +12,7 @@ from flask import Flask
 
 from portal import db
 from portal.app import create_app
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.db import Base
 from portal.notifications import mailer
 from portal.rehearsal import demo

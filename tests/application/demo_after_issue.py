@@ -11,15 +11,20 @@ from portal.core.actor import Actor, system_actor
 from portal.core.errors import PortalError
 from portal.core.permissions import Role
 from portal.correspondence import service as correspondence
+from portal.correspondence.demand_status import Assessment
+from portal.correspondence.dto import Attachment
 from portal.correspondence.entries import add_note
 from portal.correspondence.escalation import mandates
-from portal.correspondence.service import Assessment, Attachment, DeliveryChannel
+from portal.correspondence.inquiries import forward_inquiry, raise_inquiry
+from portal.correspondence.models import DeliveryChannel
 from portal.evidence import offers
 from portal.letters import service as letters
 from portal.letters import supplements
-from portal.members import service as members
+from portal.members.seats.service import list_active_seats
 from portal.rehearsal import scenario
-from portal.signoffs import service as signoffs
+from portal.signoffs.countersigning.service import countersign_letter
+from portal.signoffs.rounds.closing import close_round
+from portal.signoffs.tally import get_verdict
 from tests.support.issuing import issue_letter
 
 
@@ -41,12 +46,12 @@ def approve_and_countersign() -> tuple[str, list[Actor]]:
         ).one()
     signers = list(_signatories())
     for act in signers:
-        if not db.read(lambda session, act: signoffs.get_verdict(session, round_id, act.at), act).reached:
+        if not db.read(lambda session, act: get_verdict(session, round_id, act.at), act).reached:
             _approve(act, round_id)
     staff, officer = _staff(Role.case_manager), _staff(Role.officer)
-    round_ = db.run(signoffs.close_round, staff, round_id=round_id)
+    round_ = db.run(close_round, staff, round_id=round_id)
     digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-    db.run(signoffs.countersign_letter, officer, round_id=round_id, **digests)
+    db.run(countersign_letter, officer, round_id=round_id, **digests)
     return letter_id, signers
 
 
@@ -56,7 +61,7 @@ def _signatories() -> Iterator[Actor]:
         ids = connection.scalars(sa.text("SELECT id FROM member ORDER BY id")).all()
     for member_id in ids:
         seats = db.read(
-            lambda session, _a, member=member_id: members.list_active_seats(session, member, Role.signatory),
+            lambda session, _a, member=member_id: list_active_seats(session, member, Role.signatory),
             _system(),
         )
         yield from (scenario.actor_for_seat(seat, datetime.now(UTC)) for seat in seats[:1])
@@ -64,7 +69,7 @@ def _signatories() -> Iterator[Actor]:
 
 def _staff(role: Role) -> Actor:
     """Return an actor for the staff user with *role* who has the fewest other roles."""
-    seats = db.read(lambda session, _act: members.list_active_seats(session, None, role), _system())
+    seats = db.read(lambda session, _act: list_active_seats(session, None, role), _system())
     return scenario.actor_for_seat(min(seats, key=lambda seat: len(seat.roles)), datetime.now(UTC))
 
 
@@ -145,14 +150,14 @@ def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
         files=files,
     )
     inquiry = db.run(
-        correspondence.raise_inquiry,
+        raise_inquiry,
         member,
         campaign_id=campaign_id,
         text="Our hero.",
         url="https://video.example/1",
         exhibits=[Attachment("clip.mp4", files.put(b"clip"))],
     )
-    db.run(correspondence.forward_inquiry, staff, inquiry_id=inquiry.id)
+    db.run(forward_inquiry, staff, inquiry_id=inquiry.id)
     db.run(mandates.set_mandate, member, campaign_id=campaign_id, given=True)
     correction = {
         "en": "Exhibit 2 was captured a day later.",

@@ -24,7 +24,7 @@ from babel import Locale, support
 from flask_babel import Domain
 
 from portal import db
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.i18n import dates, messages
 from portal.db import Base
 from portal.document.inline import to_plain_text

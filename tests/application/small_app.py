@@ -13,7 +13,7 @@ from flask import Flask
 
 from portal import db
 from portal.app import create_app
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor, system_actor
 from portal.core.ids import new_id
 from portal.members.authority_rules import AuthorityKind

@@ -3,7 +3,7 @@
 import re
 from pkgutil import resolve_name
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 
 
 def read_section(heading: str) -> str:

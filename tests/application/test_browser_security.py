@@ -9,7 +9,7 @@ from flask import Flask, request
 
 from portal import db
 from portal.app import create_app
-from portal.config import ROOT, Settings
+from portal.config.settings import ROOT, Settings
 from portal.web.access import PUBLIC, get_endpoint_access
 from tests.application.conftest import sign_in
 from tests.application.crawl import list_parameterless_urls

@@ -15,9 +15,14 @@ from portal.core.actor import system_actor
 from portal.core.errors import Forbidden, NotFound
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.correspondence import service as correspondence
 from portal.correspondence.escalation.case_file import enqueue_case_file
-from portal.correspondence.inquiries import list_campaign_inquiries
+from portal.correspondence.inquiries import (
+    answer_inquiry,
+    get_inquiry,
+    get_inquiry_exhibits,
+    list_campaign_inquiries,
+    raise_inquiry,
+)
 from portal.correspondence.models import Inquiry
 from portal.drafting.discussion import comments
 from portal.drafting.visibility import Audience
@@ -25,17 +30,22 @@ from portal.evidence import service as evidence
 from portal.letters.bundles.tasks import enqueue_bundle
 from portal.letters.issuance import service as issuance
 from portal.letters.service import get_full_record
-from portal.members import service as members
+from portal.members.invitations.service import invite_person
 from portal.members.invitations.signers import Invitee
 from portal.members.models import Invitation, InvitationState, Member
+from portal.members.seats.service import add_seat, list_person_seats
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.reservations import answer_reservation
+from portal.signoffs.answers.service import withdraw_signoff
 from portal.signoffs.corrections.objections import object_to_amendments
 from portal.signoffs.requests.officer_companies import find_own_member_ids
 from portal.signoffs.requests.service import request_signatures
+from portal.signoffs.rounds.closing import close_round
 from portal.status.exports import request_campaign_export
 from portal.tasks import service as tasks
-from portal.works import service as works
-from portal.works.service import WorkListing, WorkRow
+from portal.works.claims.service import list_work_claims
+from portal.works.fields.work import WorkListing, WorkRow
+from portal.works.submissions.service import list_submission_history
 from tests.application.test_withheld_list import read_content
 from tests.identity.pages import small_app
 from tests.signoffs.scenario import CONSENTS, build_scenario, start_of_minute
@@ -58,10 +68,10 @@ def scenario(sqlite_database):
 
 def link_chair(scenario, way="contact"):
     """Make the officer act for the first company, and return their staff seat."""
-    [seat] = db.fetch(members.list_person_seats, scenario.officers[0].person_id)
+    [seat] = db.fetch(list_person_seats, scenario.officers[0].person_id)
     own_id, system = scenario.member_ids[0], system_actor(scenario.staff.at)
     if way == "seat":
-        db.run(members.add_seat, system, person_id=seat.person_id, member_id=own_id, roles=[Role.viewer])
+        db.run(add_seat, system, person_id=seat.person_id, member_id=own_id, roles=[Role.viewer])
     elif way == "request":
         invitees = [Invitee(own_id, seat.person_name, seat.email, "en", "")]
         db.run(request_signatures, scenario.staff, round_id=scenario.round.id, invitees=invitees)
@@ -78,11 +88,11 @@ def test_officer_who_acts_for_a_member_needs_another_role_for_private_data(scena
     chair = replace(officer, own_member_ids=db.fetch(find_own_member_ids, link_chair(scenario, way)))
 
     db.read(signoffs.get_receipt, chair, signoff_id=own.id)
-    db.read(works.list_submission_history, chair, member_id=own.member_id, **case)
+    db.read(list_submission_history, chair, member_id=own.member_id, **case)
     for read in (
         partial(db.read, signoffs.get_receipt, signoff_id=rival.id),
-        partial(db.read, works.list_submission_history, member_id=rival.member_id, **case),
-        partial(db.read, works.list_work_claims, **case),
+        partial(db.read, list_submission_history, member_id=rival.member_id, **case),
+        partial(db.read, list_work_claims, **case),
         partial(db.read, tasks.get_task, errand_id=task_id),
     ):
         read(officer)
@@ -106,12 +116,12 @@ def test_officer_who_acts_for_a_member_needs_another_role_for_private_data(scena
 def reserve(scenario, member, text, reply):
     reservation = {"section_id": "law", "text": text}
     signoff = scenario.sign(member, "approve_with_reservation", reservation=reservation).signoff
-    db.run(signoffs.answer_reservation, scenario.staff, reservation_id=signoff.reservation.id, answer=reply)
+    db.run(answer_reservation, scenario.staff, reservation_id=signoff.reservation.id, answer=reply)
 
 
 def decline_invitation(scenario, member_id):
     invitee = {"email": "new@company.example", "name": "Noa Lind", "roles": [Role.viewer], "language": "en"}
-    invitation = db.run(members.invite_person, scenario.staff, member_id=member_id, **invitee)
+    invitation = db.run(invite_person, scenario.staff, member_id=member_id, **invitee)
 
     def decline(session, _act):
         row = session.get_one(Invitation, invitation.id)
@@ -147,9 +157,9 @@ def test_officer_reads_only_their_own_companys_enquiries(scenario):
     own, rival = db.run(add_enquiries, scenario.staff)
     for reader, expected in ((officer, {own, rival}), (chair, {own})):
         assert {one.id for one in db.read(list_campaign_inquiries, reader, **case)} == expected
-    db.read(correspondence.get_inquiry, chair, inquiry_id=own)
+    db.read(get_inquiry, chair, inquiry_id=own)
     with pytest.raises(Forbidden):
-        db.read(correspondence.get_inquiry_exhibits, chair, inquiry_id=rival)
+        db.read(get_inquiry_exhibits, chair, inquiry_id=rival)
 
 
 def comment_and_object(scenario):
@@ -183,7 +193,7 @@ def answer(scenario):
     reserve(scenario, 1, "Zephyr reserved", "Zephyr replied")
     scenario.sign(2, consents=CONSENTS | {"naming": "unnamed", "listing": "withheld"})
     declined = scenario.sign(3, "decline", reason="Zephyr declined")
-    db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    db.run(close_round, scenario.staff, round_id=scenario.round.id)
     submit(scenario, 1, *kept, WorkRow("Zephyr unsigned"))
     return declined.signoff.id
 
@@ -223,15 +233,15 @@ def test_crawl_finds_no_secret_of_a_competitor_and_no_closed_link(scenario, tmp_
     issuance.seal_issue(staff, issue_id=issue.id, house=house)
     rival_id = scenario.member_ids[2]
     db.run(
-        signoffs.withdraw_signoff,
+        withdraw_signoff,
         scenario.signatories[rival_id],
         round_id=scenario.round.id,
         key="w" * 32,
         reason="Zephyr withdrew",
     )
     enquirer, case = scenario.signatories[scenario.member_ids[1]], {"campaign_id": scenario.campaign_id}
-    enquiry = db.run(correspondence.raise_inquiry, enquirer, text="Zephyr enquired", **case)
-    db.run(correspondence.answer_inquiry, staff, inquiry_id=enquiry.id, answer="Zephyr answered")
+    enquiry = db.run(raise_inquiry, enquirer, text="Zephyr enquired", **case)
+    db.run(answer_inquiry, staff, inquiry_id=enquiry.id, answer="Zephyr answered")
     decline_invitation(scenario, rival_id)
     check_links(client, "/", "/log", f"/issues/{issue.id}", f"/campaigns/{scenario.campaign_id}/next")
 

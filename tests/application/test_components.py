@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 from flask import Flask
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.web import assets
 from tests.application.html_checks import page
 
@@ -28,7 +28,10 @@ MAIN_PAGE_TEMPLATES = (
     "correspondence/issued.html",
     "correspondence/press_parts.html",
     "status/company_table.html",
-    "desk/status*.html",
+    "status/index.html",
+    "status/more.html",
+    "status/sign_on.html",
+    "status/signing.html",
     "drafting/pdf_pages.html",
     "letters/editions.html",
     "letters/preflight.html",

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 
 FENCED_CODE = re.compile(r"^```.*?^```$", re.MULTILINE | re.DOTALL)
 INLINE_CODE = re.compile(r"`[^`\n]*`")

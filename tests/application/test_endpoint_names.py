@@ -2,6 +2,7 @@
 
 import re
 import sys
+from inspect import unwrap
 
 import pytest
 
@@ -50,3 +51,14 @@ def test_endpoint_prefixes_match_a_page(endpoints):
     prefixes |= {prefix for _path, prefix in find_names(TABS)}
     assert {"works.", "settings."} <= prefixes
     assert {prefix for prefix in prefixes if not any(name.startswith(prefix) for name in endpoints)} == set()
+
+
+def test_each_route_is_on_the_blueprint_of_its_own_package(empty_app):
+    misplaced = {
+        endpoint
+        for endpoint, view in empty_app.view_functions.items()
+        if "." in endpoint
+        and not endpoint.startswith("v1.")
+        and endpoint.partition(".")[0] not in unwrap(view).__module__.split(".")
+    }
+    assert misplaced == set()

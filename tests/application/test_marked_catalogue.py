@@ -8,6 +8,7 @@ from flask import Flask
 from werkzeug.test import TestResponse
 
 from portal.notifications import delivery
+from portal.notifications.content.rendering import render_email
 from tests.application.conftest import Installation, sign_in
 from tests.application.crawl import crawl, list_parameterless_urls
 from tests.application.html_checks import page
@@ -96,7 +97,7 @@ def test_no_email_contains_untranslated_text(installation: Installation, corpus:
         for template, context in rows:
             values = json.loads(context) if isinstance(context, str) else context
             values = {"path": "/invitation/x", **values}
-            subject, text = delivery.render_email(template, "ja", values, installation.mailer)
+            subject, text = render_email(template, "ja", values, installation.mailer)
             for rest in find_untranslated_text(f"{subject}\n{text}", corpus):
                 untranslated.setdefault(rest, template)
     assert not untranslated, "\n".join(f"{where}: {text}" for text, where in untranslated.items())

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.identity.people import passwords
 
 LOADED_ON_FIRST_USE = {

@@ -104,7 +104,7 @@ def _read_schema(database):
 
 @pytest.mark.integration
 def test_all_migrations_downgrade_with_demo_data_and_upgrade_again(empty_database, tmp_path):
-    from portal.config import Settings
+    from portal.config.settings import Settings
     from portal.letters.installation import open_installation
     from portal.notifications import delivery, mailer
     from portal.rehearsal import demo

@@ -10,7 +10,8 @@ from markupsafe import Markup, escape
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.i18n.messages import get_localized_text, msg
-from portal.members import service as members
+from portal.members.registry.service import find_association
+from portal.members.seats.service import load_seat
 from tests.application.conftest import Persona, sign_in
 from tests.application.crawl import CrawlResult, crawl, list_parameterless_urls
 from tests.application.test_routes import CRAWL_PERSONAS
@@ -35,8 +36,8 @@ def find_organisation_problem(html: str, persona: Persona) -> str | None:
     if persona.seat_id is None:
         return None
     actor = system_actor(datetime.now(UTC))
-    seat = db.read(lambda session, _actor: members.load_seat(session, persona.seat_id or ""), actor)
-    names = seat.member_names or db.read(members.find_association, actor).names
+    seat = db.read(lambda session, _actor: load_seat(session, persona.seat_id or ""), actor)
+    names = seat.member_names or db.read(find_association, actor).names
     language = re.search(r'<html lang="([a-z]+)"', html)[1]
     expected = msg("Acting for %(name)s", name=get_localized_text(names, language)).render(language)
     return None if f"<p>{escape(expected)}</p>" in html else f"missing: {expected}"

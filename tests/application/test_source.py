@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 
 FILES = sorted((ROOT / "portal").rglob("*.py"))
 CODE_EXECUTION = {"eval", "exec", "compile", "__import__"}

@@ -14,7 +14,7 @@ from babel.messages.catalog import Catalog
 from babel.messages.mofile import write_mo
 from babel.messages.pofile import read_po, write_po
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tests.application.html_checks import page
 from tools import translations
 

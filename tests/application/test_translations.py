@@ -7,7 +7,7 @@ import pytest
 from babel.messages.catalog import Catalog
 from babel.messages.pofile import read_po
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tools import translations
 
 

@@ -17,9 +17,9 @@ from portal import db
 from portal.evidence import service as evidence
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
-from portal.signoffs import service as signoffs
+from portal.signoffs.models import Visibility
 from portal.works.fields.identifiers import parse_identifier
-from portal.works.service import WorkKind, WorkRow
+from portal.works.fields.work import WorkKind, WorkRow
 from tests.identity.pages import small_app
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.scenario import CONSENTS, build_scenario, start_of_minute
@@ -95,7 +95,7 @@ def run_case(app, scenario, withheld_list):
         captured_at=staff.at,
         **exhibit,
     )
-    scenario.open("1", deadline=staff.at + timedelta(days=14), visibility=signoffs.Visibility.names)
+    scenario.open("1", deadline=staff.at + timedelta(days=14), visibility=Visibility.names)
     submit(scenario, 0, *PUBLIC_LIST)
     submit(scenario, 1, *withheld_list)
     scenario.sign(1, consents=CONSENTS | {"naming": "unnamed", "listing": "withheld"})

@@ -16,12 +16,13 @@ def main(folder: Path) -> None:
     from portal import db
     from portal.app import create_app
     from portal.cli.base import get_terminal_language
-    from portal.config import Settings
+    from portal.config.settings import Settings
     from portal.core.actor import system_actor
     from portal.core.i18n.dates import DateStyle, format_day
     from portal.core.i18n.messages import LANGUAGES, TRANSLATIONS, msg, msg_plural
-    from portal.identity import service as identity
-    from portal.notifications import delivery, mailer
+    from portal.identity.people.service import create_person, get_people
+    from portal.notifications import mailer
+    from portal.notifications.content.rendering import render_email
 
     app = create_app(
         Settings(data_dir=folder, database_url=f"sqlite:///{folder / 'rensho.db'}", secret_key="s" * 40)
@@ -30,7 +31,7 @@ def main(folder: Path) -> None:
     db.run_migrations(db.get_database())
     act = system_actor(datetime.now(UTC))
     person = db.run(
-        identity.create_person,
+        create_person,
         act,
         email="a@b.example",
         name="A",
@@ -65,7 +66,7 @@ def main(folder: Path) -> None:
             "languages": LANGUAGES,
             "terminal": get_terminal_language(),
             "person": person.language,
-            "switched": db.read(lambda s, _a: identity.get_people(s, [person.id])[person.id].language, act),
+            "switched": db.read(lambda s, _a: get_people(s, [person.id])[person.id].language, act),
             "pages": pages,
             "account": account,
             "plurals": {
@@ -77,8 +78,7 @@ def main(folder: Path) -> None:
                 for tag in LANGUAGES
             },
             "mail": {
-                tag: delivery.render_email("signoffs/opened", tag, values, mailer.get_mailer())[0]
-                for tag in LANGUAGES
+                tag: render_email("signoffs/opened", tag, values, mailer.get_mailer())[0] for tag in LANGUAGES
             },
         },
         sys.stdout,

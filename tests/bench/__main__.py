@@ -15,7 +15,7 @@ import time
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.models import load_models
 from tests.bench import table
 from tests.bench.measurement import Result

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from pathlib import Path
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tests.bench.measurement import Attempts, Goal, Row, Unmeasured
 from tests.bench.member_import import run_import
 from tests.bench.release import MAX_RATIO, MISSING, RELEASE, unpack_release

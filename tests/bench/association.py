@@ -13,7 +13,7 @@ import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
-from portal.campaigns.service import answer_invitation
+from portal.campaigns.participation import answer_invitation
 from portal.core.actor import system_actor
 from portal.core.assurance import Assurance
 from portal.correspondence.escalation.press import suggest_press_text
@@ -21,15 +21,19 @@ from portal.drafting.imports.reader import import_text
 from portal.letters import service as letters
 from portal.letters.installation import Installation
 from portal.letters.press_text import save_press_text
-from portal.members import service as members
+from portal.members.dto import SeatView
 from portal.members.invitations.signers import Invitee
+from portal.members.seats.service import load_seat
 from portal.rehearsal import scenario
 from portal.sending import service as sending
+from portal.sending.drafts import create_letter
 from portal.sending.signers import Signer
 from portal.signoffs import service as signoffs
+from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.links import create_link
 from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.rounds.closing import close_round
 from portal.works.claims.open_count import refresh_claim_counts
 from tests.bench.query_counter import QueryCounts, commit_unrelated_write, count_queries
 from tests.faults.coalition import Coalition, SeatedUser, acting, build_coalition, open_portal
@@ -123,14 +127,14 @@ def _build_association(installation: Installation, size: Size) -> Association:
     coalition = build_coalition(
         installation, companies=size.members, works=size.listed, assurance=Assurance.standard
     )
-    seats = [db.fetch(members.load_seat, user.seat_id) for user in coalition.signatories]
+    seats = [db.fetch(load_seat, user.seat_id) for user in coalition.signatories]
     link = _request_signatures(coalition, seats)
     for signatory in coalition.signatories[: size.members // 2]:
         scenario.approve_round(acting(signatory), coalition.vote)
     return Association(coalition, link, _publish_letter(installation, coalition, seats))
 
 
-def _request_signatures(coalition: Coalition, seats: Sequence[members.SeatView]) -> str:
+def _request_signatures(coalition: Coalition, seats: Sequence[SeatView]) -> str:
     """Ask every member to sign. Return the link of a large member's signer, who has no account."""
     invitees = [Invitee(seat.member_id, "Signatory", seat.email, "en", "") for seat in seats]
     invitees[-2] = replace(invitees[-2], email=_LINK_SIGNER)
@@ -140,12 +144,10 @@ def _request_signatures(coalition: Coalition, seats: Sequence[members.SeatView])
     return db.run(lambda session, act: create_link(session, act, session.scalars(request).one())[1], staff)
 
 
-def _publish_letter(
-    installation: Installation, coalition: Coalition, seats: Sequence[members.SeatView]
-) -> str:
+def _publish_letter(installation: Installation, coalition: Coalition, seats: Sequence[SeatView]) -> str:
     """Have every member sign a letter without works, and publish it with a press statement. Return its path."""
     staff, imported = acting(coalition.staff), import_text(LETTER, markdown=True)
-    letter = db.run(sending.create_letter, staff, addressee={"names": {"en": "Ministry"}}, imported=imported)
+    letter = db.run(create_letter, staff, addressee={"names": {"en": "Ministry"}}, imported=imported)
     round_ = db.run(
         sending.send_for_signature,
         staff,
@@ -158,9 +160,9 @@ def _publish_letter(
         act = acting(signatory)
         db.run(answer_invitation, act, campaign_id=letter.campaign_id, member_id=act.member_id, join=True)
         scenario.approve_round(act, round_.id)
-    db.run(signoffs.close_round, acting(coalition.staff), round_id=round_.id)
+    db.run(close_round, acting(coalition.staff), round_id=round_.id)
     digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-    db.run(signoffs.countersign_letter, acting(coalition.officer), round_id=round_.id, **digests)
+    db.run(countersign_letter, acting(coalition.officer), round_id=round_.id, **digests)
     issue = scenario.seal_letter(acting(coalition.staff), letter.id, installation)
     db.run(letters.publish_issue, acting(coalition.staff), issue_id=issue.id, confirmed=True)
     page = db.fetch(letters.get_public_letter, issue.reference)

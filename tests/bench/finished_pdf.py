@@ -14,7 +14,7 @@ from pathlib import Path
 from PIL import Image
 
 from portal import db
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.drafting.imports.reader import import_file
 from portal.drafting.service import LetterView
 from portal.signoffs.requests.service import request_signature

@@ -11,7 +11,7 @@ from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tests.bench.association import SMALL, TRIAL, Size
 from tests.bench.measurement import Attempts, Goal, Row, Unmeasured, time_interleaved
 from tests.bench.release import MAX_RATIO, MISSING, RELEASE, compile_sources, unpack_release

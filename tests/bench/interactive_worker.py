@@ -22,11 +22,13 @@ from flask import Flask
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.assurance import Assurance
-from portal.members import service as members
+from portal.members.dto import SeatView
+from portal.members.seats.service import load_seat
 from portal.notifications import mailer
 from portal.notifications.models import Message
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import abandon_letter, cancel_round
 from portal.works.claims.open_count import refresh_claim_counts
 from tests.bench import association, link_load
 from tests.bench.measurement import time_call
@@ -38,10 +40,10 @@ from tests.support.sessions import client_for
 Measurements = Iterator[dict[str, float]]
 
 
-def _build_coalition(app: Flask, companies: int, **options) -> tuple[Coalition, list[members.SeatView]]:
+def _build_coalition(app: Flask, companies: int, **options) -> tuple[Coalition, list[SeatView]]:
     installation = app.extensions["rensho-house"]
     coalition = build_coalition(installation, companies=companies, assurance=Assurance.standard, **options)
-    return coalition, [db.fetch(members.load_seat, user.seat_id) for user in coalition.signatories]
+    return coalition, [db.fetch(load_seat, user.seat_id) for user in coalition.signatories]
 
 
 def _load_page(app: Flask, coalition: Coalition, path: str) -> Measurements:
@@ -80,8 +82,8 @@ def _load_letter_list(app: Flask, companies: int, issued: int) -> Measurements:
     # The open letter would be on the first page of a short list, but not of a long one.
     staff = acting(coalition.staff)
     letter_id = db.fetch(signoffs.get_round_unchecked, coalition.vote).letter_id
-    db.run(signoffs.cancel_round, staff, round_id=coalition.vote, reason="Not needed.")
-    db.run(signoffs.abandon_letter, staff, letter_id=letter_id)
+    db.run(cancel_round, staff, round_id=coalition.vote, reason="Not needed.")
+    db.run(abandon_letter, staff, letter_id=letter_id)
     for _ in range(issued):
         association._publish_letter(app.extensions["rensho-house"], coalition, seats)
     page = client_for(app, staff.person_id, coalition.staff.seat_id).get("/").text

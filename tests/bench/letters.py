@@ -13,7 +13,7 @@ from typing import Any
 
 from pyhanko.pdf_utils.reader import PdfFileReader
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.digest import canonical_json
 from portal.letters.pdf import letter as pdf_letter
 from portal.letters.pdf.labels import format_western_date

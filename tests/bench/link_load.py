@@ -24,6 +24,7 @@ from portal.core.ids import new_id
 from portal.drafting.imports.reader import import_text
 from portal.notifications import outbox
 from portal.sending import service as sending
+from portal.sending.drafts import create_letter
 from portal.sending.signers import Signer
 from portal.signoffs.rounds.closing import close_round_if_due
 from tests.faults.clients import Browser, hidden_fields
@@ -70,7 +71,7 @@ def _get_address(number: int) -> str:
 def _send_letter(coalition: Coalition, companies: int) -> dict[str, str]:
     """Send a letter for signature, and return a mapping from its ID to its round's ID."""
     staff, imported = acting(coalition.staff), import_text(LETTER, markdown=True)
-    letter = db.run(sending.create_letter, staff, addressee={"names": {"en": "Ministry"}}, imported=imported)
+    letter = db.run(create_letter, staff, addressee={"names": {"en": "Ministry"}}, imported=imported)
     round_ = db.run(
         sending.send_for_signature,
         staff,

@@ -16,10 +16,11 @@ from portal.core.actor import Actor
 from portal.letters.installation import Installation
 from portal.rehearsal import scenario
 from portal.worker import make_worker
-from portal.works import service as works
 from portal.works import tasks
 from portal.works.lists import uploads
 from portal.works.submissions.latest import get_latest_submissions
+from portal.works.submissions.review import return_submission
+from portal.works.submissions.service import submit_list
 from tests.faults.coalition import acting, build_coalition, open_portal
 
 
@@ -33,14 +34,14 @@ def _main(folder: Path, published: Path | None = None) -> None:
             campaign_id = connection.scalar(sa.text("SELECT id FROM campaign"))
         for member_id, submission in db.fetch(get_latest_submissions, campaign_id).items():
             scope = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission.id}
-            db.run(works.return_submission, acting(coalition.staff), **scope, reason="Send the full list.")
+            db.run(return_submission, acting(coalition.staff), **scope, reason="Send the full list.")
         make_worker(installation).drain()
         started = time.perf_counter()
         for user, file in zip(coalition.signatories, files, strict=True):
             _import_works(acting(user), installation, campaign_id, file)
         print(campaign_id, time.perf_counter() - started)
         for act in map(acting, coalition.signatories):
-            db.run(works.submit_list, act, campaign_id=campaign_id, member_id=act.member_id, consent="public")
+            db.run(submit_list, act, campaign_id=campaign_id, member_id=act.member_id, consent="public")
         make_worker(installation).drain()
         if published:
             scenario.enqueue_list_check(

@@ -13,7 +13,7 @@ from pathlib import Path
 from statistics import fmean
 
 from portal import db
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tests.bench.association import (
     LARGEST,
     SMALL,

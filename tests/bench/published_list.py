@@ -13,7 +13,7 @@ from pathlib import Path
 import duckdb
 from stdnum import ean
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tests.bench.measurement import Attempts, Goal, Row, Unmeasured
 from tests.bench.rehearsal import LAUNCHER, SYLLABLES
 from tests.bench.release import MAX_RATIO, MISSING, RELEASE, compile_sources, unpack_release

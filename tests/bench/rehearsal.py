@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from statistics import median
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tests.bench.measurement import Attempts, Goal, Row
 from tests.bench.release import compile_sources
 from tests.works.measure import KANJI

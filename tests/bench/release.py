@@ -4,7 +4,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 
 RELEASE = "0.10"
 _COMMIT = "b9495e4d"

@@ -19,7 +19,7 @@ from pyhanko.sign.signers import PdfSignatureMetadata, SimpleSigner, sign_pdf
 
 from portal import db
 from portal.app import create_app
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.letters.installation import Installation

@@ -20,6 +20,7 @@ from portal.signoffs.answers.recording import NewSignoff, build_signoff_row, sto
 from portal.signoffs.consents import Consents, Listing, Naming
 from portal.signoffs.models import Decision
 from portal.signoffs.preconditions import SubmissionRef
+from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.reminders import send_manual_reminders
 from tests.bench.measurement import Attempts, Goal, Row, time_call
 from tests.faults.coalition import open_portal
@@ -82,7 +83,7 @@ def _sign_for_all(session: Session, act: Actor, *, round_id: str) -> None:
             authority={"basis": "Director"},
             evidence={},
         )
-        for line in signoffs.get_roll(session, round_id)
+        for line in get_roll(session, round_id)
     )
     store_signoffs(
         session, act, [build_signoff_row(act, new, sequence=1) for new in answers], is_confirmed=True

@@ -4,7 +4,7 @@ import pytest
 
 from portal import db
 from portal.rehearsal import scenario
-from portal.signoffs import service as signoffs
+from portal.signoffs.tally import get_verdict
 from tests.bench.association import PAGES, Size, count_page_queries, open_installation
 from tests.bench.query_counter import QueryCounts, count_queries
 from tests.faults.coalition import acting
@@ -34,7 +34,7 @@ def count_all_queries(app, association) -> dict[str, QueryCounts]:
     results, coalition = count_page_queries(app, association), association.coalition
     act = acting(coalition.signatories[-1])
     with count_queries() as results["verdict"]:
-        db.read(lambda session, _act: signoffs.get_verdict(session, coalition.vote, act.at), act)
+        db.read(lambda session, _act: get_verdict(session, coalition.vote, act.at), act)
     with count_queries() as results["signing"]:
         scenario.approve_round(act, coalition.vote)
     return results

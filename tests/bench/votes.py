@@ -7,7 +7,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tests.bench.measurement import Attempts, Goal, Row, Unmeasured
 from tests.bench.release import MAX_RATIO, MISSING, RELEASE, compile_sources, unpack_release
 

@@ -14,7 +14,7 @@ from playwright.sync_api import Browser, BrowserContext
 from portal import db
 from portal.app import create_app
 from portal.audit import attestation
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import system_actor
 from portal.notifications import mailer
 from portal.rehearsal import demo

@@ -2,6 +2,7 @@
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation, invite_members
 from portal.document.document import Block, BlockKind, Document, Section
 from portal.drafting import service as drafting
 
@@ -30,15 +31,13 @@ def start_own_letter(scenario, language, addressee=ADDRESSEE):
         collects_works=False,
     ).id
     db.run(
-        campaigns.invite_members,
+        invite_members,
         scenario.staff,
         campaign_id=scenario.campaign_id,
         member_ids=scenario.member_ids,
     )
     for member_id, act in scenario.signatories.items():
-        db.run(
-            campaigns.answer_invitation, act, campaign_id=scenario.campaign_id, member_id=member_id, join=True
-        )
+        db.run(answer_invitation, act, campaign_id=scenario.campaign_id, member_id=member_id, join=True)
     scenario.letter_id = db.run(
         drafting.add_letter,
         scenario.staff,

@@ -9,7 +9,13 @@ import sqlalchemy as sa
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.models import PARTICIPATION_TRANSITIONS, STAGE_TRANSITIONS, ParticipationState, Stage
-from portal.campaigns.participation import list_participants
+from portal.campaigns.participation import (
+    answer_invitation,
+    end_participation,
+    invite_members,
+    list_participants,
+    require_joined,
+)
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.ids import new_id
@@ -79,7 +85,7 @@ def create(actors, **changes):
 
 def invite(actors, campaign, *acts):
     return db.run(
-        campaigns.invite_members,
+        invite_members,
         actors.staff,
         campaign_id=campaign.id,
         member_ids=[a.member_id for a in acts],
@@ -88,7 +94,7 @@ def invite(actors, campaign, *acts):
 
 def answer(actors, campaign, act, *, join=True, reason=""):
     return db.run(
-        campaigns.answer_invitation,
+        answer_invitation,
         act,
         campaign_id=campaign.id,
         member_id=act.member_id,
@@ -119,7 +125,7 @@ def test_invited_members_join_decline_and_leave_and_each_step_is_logged(actors):
     )
     assert answer(actors, campaign, actors.other_member).state == "joined"
     left = db.run(
-        campaigns.end_participation,
+        end_participation,
         actors.other_member,
         campaign_id=campaign.id,
         member_id=actors.other_member.member_id,
@@ -218,23 +224,21 @@ def test_campaign_is_hidden_from_uninvited_members(actors):
         lambda: db.read(campaigns.get_campaign, actors.staff, new_id()),
         lambda: answer(actors, campaign, actors.other_member),
         lambda: db.run(
-            campaigns.answer_invitation,
+            answer_invitation,
             actors.other_member,
             campaign_id=campaign.id,
             member_id=actors.member.member_id,
             join=True,
         ),
         lambda: db.read(
-            lambda s, _a: campaigns.require_joined(s, campaign.id, actors.other_member.member_id),
+            lambda s, _a: require_joined(s, campaign.id, actors.other_member.member_id),
             actors.other_member,
         ),
     ):
         with pytest.raises(NotFound):
             attempt()
     with pytest.raises(Conflict):
-        db.read(
-            lambda s, _a: campaigns.require_joined(s, campaign.id, actors.member.member_id), actors.member
-        )
+        db.read(lambda s, _a: require_joined(s, campaign.id, actors.member.member_id), actors.member)
 
 
 @pytest.mark.parametrize("roles", [{Role.viewer}, {Role.contributor}])
@@ -253,7 +257,7 @@ def test_members_cannot_create_edit_advance_or_invite_to_campaigns(scenario):
             campaigns.update_campaign, scenario.member, campaign_id=campaign.id, **CAMPAIGN_FIELDS
         ),
         lambda: db.run(campaigns.move_stage, scenario.member, campaign_id=campaign.id, stage=Stage.letter),
-        lambda: db.run(campaigns.invite_members, scenario.member, campaign_id=campaign.id, member_ids=[]),
+        lambda: db.run(invite_members, scenario.member, campaign_id=campaign.id, member_ids=[]),
     ):
         with pytest.raises(Forbidden):
             attempt()
@@ -262,4 +266,4 @@ def test_members_cannot_create_edit_advance_or_invite_to_campaigns(scenario):
 def test_unknown_member_cannot_be_invited(scenario):
     campaign = create(scenario)
     with pytest.raises(NotFound):
-        db.run(campaigns.invite_members, scenario.staff, campaign_id=campaign.id, member_ids=[new_id()])
+        db.run(invite_members, scenario.staff, campaign_id=campaign.id, member_ids=[new_id()])

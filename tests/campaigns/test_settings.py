@@ -8,8 +8,9 @@ from portal.api.rest.schemas import Paging
 from portal.api.v1 import campaigns as campaigns_api
 from portal.api.v1 import works as works_api
 from portal.campaigns import service
+from portal.campaigns.recipients import get_recipient_lists
 from portal.core.errors import Conflict, ValidationError
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import cancel_round
 from portal.works.lists.service import open_list_for_editing
 from tests.application.small_app import client_with_new_seat, small_app, submit
 from tests.campaigns.own_letter import start_own_letter
@@ -48,7 +49,7 @@ def test_collects_works_setting_is_locked_by_started_list_or_open_vote(database)
     with pytest.raises(ValidationError) as error:
         set_collects_works(scenario, True)
     assert "out for signature" in str(error.value.problems[0].sentence)
-    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Lists are needed.")
+    db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="Lists are needed.")
     set_collects_works(scenario, True)
     db.run(*start_list)
     with pytest.raises(ValidationError) as error:
@@ -74,7 +75,7 @@ def test_settings_page_saves_recipients(tmp_path, sqlite_database):
 
         campaign = post(recipients=" A \r\n\r\nB", cc="C")
         assert not campaign.collects_works
-        assert service.get_recipient_lists(campaign.addressee) == {"recipients": ["A", "B"], "cc": ["C"]}
+        assert get_recipient_lists(campaign.addressee) == {"recipients": ["A", "B"], "cc": ["C"]}
         assert "cc" not in post(cc="").addressee
 
 

@@ -13,14 +13,14 @@ from portal import db
 from portal.core.errors import Conflict
 from portal.correspondence.escalation import mandates
 from portal.correspondence.escalation import service as escalation
-from portal.identity import service as identity
+from portal.identity.people.service import choose_language
 from portal.letters import service as letters
 from portal.letters.pdf.labels import label
 from portal.letters.verification import service as verification
 from portal.rehearsal.scenario import SEALING_DELAY, seal_letter
-from portal.signoffs import service as signoffs
 from portal.signoffs.corrections.service import _collect_protected_names
 from portal.signoffs.receipts.document import verify_receipt
+from portal.signoffs.rounds.closing import close_round
 from portal.worker import make_worker
 from tests.application import crawl
 from tests.application.html_checks import page, text_of
@@ -64,7 +64,7 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
         home, texts = f"/campaigns/{scenario.campaign_id}", {}
         signatory = scenario.signatories[scenario.member_ids[0]]
         for act in (scenario.staff, signatory):
-            db.run(identity.choose_language, act, language=interface)
+            db.run(choose_language, act, language=interface)
         staff, signer = client_of(app, scenario.staff), client_of(app, signatory)
         urls, resolve = app.url_map.bind("localhost"), crawl.resolve_local_url
 
@@ -99,7 +99,7 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
         )
         assert verify_receipt(receipt.document)
         assert "listing" not in scenario.sign(1).signoff.act["consents"], "a consent that nobody asked for"
-        scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+        scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
         read(staff, vote, f"{vote}/draft/public")
         scenario.countersign()
         issue = seal_letter(scenario.staff, scenario.letter_id, installation)

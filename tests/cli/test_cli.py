@@ -19,16 +19,20 @@ import pytest
 from portal import db
 from portal.app import create_app
 from portal.campaigns import service as campaigns
-from portal.config import from_environment
+from portal.config.environment import from_environment
 from portal.core.actor import system_actor
 from portal.core.errors import PortalError
 from portal.core.permissions import Role
 from portal.drafting.discussion.digest import DIGEST_JOB
 from portal.letters.installation import Installation
-from portal.members import service as members
+from portal.members.invitations.answers import accept_invitation
+from portal.members.registry.service import list_members
+from portal.members.seats.service import list_active_seats, load_seat
 from portal.notifications import outbox
 from portal.rehearsal import demo, scenario
 from portal.signoffs import service as signoffs
+from portal.signoffs.countersigning.service import countersign_letter
+from portal.signoffs.rounds.closing import close_round
 from portal.worker import make_worker
 from tests.cli.runner import run_command
 from tests.conftest import make_actor
@@ -64,11 +68,11 @@ def issued(tmp_path_factory: pytest.TempPathFactory) -> Path:
     (round_,) = db.read(signoffs.list_campaign_rounds, staff, campaign_id=campaign.id)
     for email in (demo.FEATURED_EMAILS[1], "izumi@tegaki-guild.example"):
         scenario.approve_round(get_actor(email), round_.id)
-    db.run(signoffs.close_round, staff, round_id=round_.id)
+    db.run(close_round, staff, round_id=round_.id)
     for email in (demo.OFFICER_EMAIL, "iris@alliance.example")[: round_.officers_needed]:
         officer = get_actor(email)
         digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-        db.run(signoffs.countersign_letter, officer, round_id=round_.id, **digests)
+        db.run(countersign_letter, officer, round_id=round_.id, **digests)
     view = issue_letter(staff, round_.letter_id, installation, make_worker(installation))
     assert len(view.editions) == 2
     out = data.parent / "files"
@@ -94,9 +98,9 @@ def get_actor(address: str):
             seat
             for member_id in [
                 None,
-                *(member.id for member in members.list_members(session, system_actor(now))),
+                *(member.id for member in list_members(session, system_actor(now))),
             ]
-            for seat in members.list_active_seats(session, member_id)
+            for seat in list_active_seats(session, member_id)
         ],
         system_actor(now),
     )
@@ -135,12 +139,12 @@ def test_init_gives_the_first_administrator_a_link_that_works_once(tmp_path):
     anonymous = make_actor(at=datetime.now(UTC), person_id="x" * 32)
     anonymous = type(anonymous)(**{**vars(anonymous), "person_id": None, "proof": None})
     accepted = db.run(
-        members.accept_invitation, anonymous, token=token, name="雲野 さくら", password=scenario.PASSWORD
+        accept_invitation, anonymous, token=token, name="雲野 さくら", password=scenario.PASSWORD
     )
-    seat = db.read(lambda session, _act: members.load_seat(session, accepted.seat_id), anonymous)
+    seat = db.read(lambda session, _act: load_seat(session, accepted.seat_id), anonymous)
     assert (seat.member_id, Role.administrator in seat.roles) == (None, True)
     with pytest.raises(PortalError):
-        db.run(members.accept_invitation, anonymous, token=token, name="Somebody", password=scenario.PASSWORD)
+        db.run(accept_invitation, anonymous, token=token, name="Somebody", password=scenario.PASSWORD)
 
     second_run = run_command(data, "init", "--admin", "makoto@alliance.example")
     assert second_run.returncode == 1

@@ -12,7 +12,8 @@ from click.testing import CliRunner
 import portal
 from portal import cli, db
 from portal.__main__ import main
-from portal.config import ROOT, from_environment
+from portal.config.environment import from_environment
+from portal.config.settings import ROOT
 from portal.core import paths
 from tests.cli.runner import build_environment, run_command
 
@@ -43,7 +44,7 @@ def test_help_neither_loads_the_application_nor_creates_files(tmp_path):
     )
     assert result.stdout.count("Usage:") > 25
     loaded = set(json.loads(result.stdout.splitlines()[-1]))
-    assert not loaded & {"portal.app", "portal.identity.service", "reportlab", "pydantic"}
+    assert not loaded & {"portal.app", "portal.identity.sessions", "reportlab", "pydantic"}
     assert not loaded & {"sqlalchemy", "cryptography", "babel", "portal.config"}
     assert list(tmp_path.iterdir()) == []
 

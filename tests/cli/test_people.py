@@ -7,8 +7,9 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.identity.sessions import load_session
+from portal.members.seats.service import add_seat
 from tests.cli.runner import run_command
 from tests.cli.test_cli import close_database, use_installation
 from tests.support.sessions import start_test_session
@@ -32,7 +33,7 @@ def test_commands_disable_enable_and_sign_out_accounts(tmp_path):
     people = {}
     for email in (EMAIL, "boss@alliance.example"):
         people[email] = db.run(
-            identity.create_person,
+            create_person,
             system_now(),
             email=email,
             name=email,
@@ -40,7 +41,7 @@ def test_commands_disable_enable_and_sign_out_accounts(tmp_path):
             password="four ginkgo leaves on my desk",
         )
         db.run(
-            members.add_seat,
+            add_seat,
             system_now(),
             person_id=people[email].id,
             member_id=None,
@@ -48,7 +49,7 @@ def test_commands_disable_enable_and_sign_out_accounts(tmp_path):
         )
 
     def is_live(token):
-        return db.read(lambda s, a: identity.load_session(s, token, a.at), system_now()) is not None
+        return db.read(lambda s, a: load_session(s, token, a.at), system_now()) is not None
 
     def run(*arguments):
         result = run_command(data, *arguments)

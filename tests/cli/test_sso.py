@@ -8,9 +8,12 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.actor import Factor, FactorKind, system_actor
 from portal.core.ids import new_id
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
+from portal.identity.sessions import load_session, open_session
 from portal.identity.sso import discovery
-from portal.members import service as members
+from portal.identity.sso.presets import PRESETS
+from portal.members.registry.service import create_member
+from portal.members.registry.validation import member_row
 from tests.application.rows import insert
 from tests.identity.pages import small_app
 from tests.identity.sso.conftest import server
@@ -32,10 +35,8 @@ def run_oidc(database, tmp_path, monkeypatch):
     )  # The schema was created from the models.
     monkeypatch.setenv("LC_ALL", "C.UTF-8")
     runner = small_app(tmp_path, base_url="http://localhost:8000").test_cli_runner()
-    row = members.member_row(
-        {"name_en": "Mizuki Music Inc.", "slug": "mizuki", "category": "music", "country": "JP"}
-    )
-    db.run(members.create_member, system_now(), row=row)
+    row = member_row({"name_en": "Mizuki Music Inc.", "slug": "mizuki", "category": "music", "country": "JP"})
+    db.run(create_member, system_now(), row=row)
 
     def run(*arguments: str, **options: str) -> tuple[int, str]:
         result = runner.invoke(args=["portal", "oidc", *arguments], **options)
@@ -174,7 +175,7 @@ def test_disabling_an_oidc_provider_signs_out_and_emails_its_users(run_oidc) -> 
     id_ = add_provider(run_oidc)
 
     def sign_in_with_provider(session, act) -> tuple[str, str]:
-        person = identity.create_person(session, act, email="mina@mizuki.example", name="M", language="en")
+        person = create_person(session, act, email="mina@mizuki.example", name="M", language="en")
         insert(
             session,
             "oidc_identity",
@@ -185,14 +186,12 @@ def test_disabling_an_oidc_provider_signs_out_and_emails_its_users(run_oidc) -> 
             person_id=person.id,
         )
         factor = Factor(FactorKind.oidc, act.at, {"provider": id_})
-        return identity.open_session(session, act, person_id=person.id, factors=[factor]).token, person.id
+        return open_session(session, act, person_id=person.id, factors=[factor]).token, person.id
 
     token, _person = db.run(sign_in_with_provider, system_now())
-    assert (
-        db.read(lambda session, act: identity.load_session(session, token, act.at), system_now()) is not None
-    )
+    assert db.read(lambda session, act: load_session(session, token, act.at), system_now()) is not None
     assert run_oidc("disable", id_)[0] == 0
-    assert db.read(lambda session, act: identity.load_session(session, token, act.at), system_now()) is None
+    assert db.read(lambda session, act: load_session(session, token, act.at), system_now()) is None
     with db.get_database().readers() as session:
         mails = session.execute(
             sa.text("SELECT recipient FROM message WHERE template = 'identity/company_disabled'")
@@ -208,7 +207,7 @@ def test_oidc_command_without_a_database_tells_the_operator_to_run_init(database
 
 def test_oidc_presets_are_listed_and_applied(run_oidc) -> None:
     status, output = run_oidc("presets")
-    assert (status, all(preset.name in output for preset in identity.PRESETS)) == (0, True)
+    assert (status, all(preset.name in output for preset in PRESETS)) == (0, True)
     status, output = run_oidc("add", *build_options(issuer="https://accounts.google.com"))
     assert (status, "Google Workspace" in output, "/callback" in output) == (0, True, True)
     assert list_providers()[0]["max_age"] is None

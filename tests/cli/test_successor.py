@@ -9,9 +9,10 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import NotFound
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
 from portal.members.invitations.service import invite_administrator
+from portal.members.registry.service import set_association
+from portal.members.seats.service import add_seat, load_seat
 from tests.conftest import make_actor
 from tests.support.audit.inventory import list_rows
 from tests.support.scenarios.http_journey import PASSWORD, User
@@ -32,8 +33,8 @@ def invite(app):
 
 def add_staff(email, role):
     act = system_actor(datetime.now(UTC))
-    person = db.run(identity.create_person, act, email=email, name="Aya", language="en", password=PASSWORD)
-    return db.run(members.add_seat, act, person_id=person.id, member_id=None, roles=[role])
+    person = db.run(create_person, act, email=email, name="Aya", language="en", password=PASSWORD)
+    return db.run(add_seat, act, person_id=person.id, member_id=None, roles=[role])
 
 
 @pytest.fixture
@@ -74,7 +75,7 @@ def test_existing_user_keeps_their_roles_on_becoming_administrator(app, leaver):
     successor = User(app, SUCCESSOR)
     successor.client = client_for(app, seat.person_id, seat.id)
     successor.open_page(invite(app)).submit_form(answer="accept")
-    assert db.fetch(members.load_seat, seat.id).roles == {Role.counsel, Role.administrator, Role.case_manager}
+    assert db.fetch(load_seat, seat.id).roles == {Role.counsel, Role.administrator, Role.case_manager}
 
 
 def test_invitation_that_could_not_work_is_rejected(app, leaver):
@@ -99,7 +100,7 @@ def test_only_the_operator_can_obtain_a_link(database):
 @pytest.mark.variation
 def test_disabling_mentions_the_reply_to_address_only_if_it_is_the_users(app, leaver):
     details = {"names": {"en": "Alliance"}, "code": "AL", "address": {"en": ["1 Example Street"]}}
-    db.run(members.set_association, system_actor(datetime.now(UTC)), **details, contact=LEAVER)
+    db.run(set_association, system_actor(datetime.now(UTC)), **details, contact=LEAVER)
     add_staff(SUCCESSOR, Role.administrator)
     add_staff("counsel@alliance.example", Role.counsel)
     assert "reply-to" not in run(app, "person", "disable", "counsel@alliance.example").output

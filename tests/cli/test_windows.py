@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tests.cli.runner import build_environment
 
 

@@ -5,7 +5,7 @@ import tomllib
 
 import pytest
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core import extras
 from portal.core.extras import PKCS11, POSTGRES, READINGS, S3, MissingExtraError
 from portal.lib import readings

@@ -12,7 +12,7 @@ from portal.letters import supplements
 from portal.letters.dto import IssueView
 from portal.letters.installation import Installation
 from portal.letters.issuance import service as issuance
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import close_round
 from tests.signoffs.scenario import CONSENTS, SignoffScenario
 from tests.support.scenario_snapshots import run_or_restore
 
@@ -39,7 +39,7 @@ class IssuedLetterFixture:
             scenario.sign(member, consents={**CONSENTS, "naming": NAMING[member], "listing": "withheld"})
         if self.supporters:
             scenario.support(*self.supporters)
-        scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+        scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
         scenario.countersign()
 
     def issue_with(self, *members: int) -> IssueView:

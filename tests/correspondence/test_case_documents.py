@@ -19,12 +19,14 @@ from portal.core.permissions import Role
 from portal.correspondence import entries, service
 from portal.correspondence.chronology import get_chronology
 from portal.correspondence.demand_status import Assessment
+from portal.correspondence.dto import Attachment, ManualDelivery
 from portal.correspondence.escalation import case_file, documents, mandates
 from portal.correspondence.escalation import service as escalation
 from portal.correspondence.escalation.complaint import quote_complaint
 from portal.correspondence.escalation.follow_up import build_follow_up_letter
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
 from portal.correspondence.letter_email import LetterEmail, send_letter
+from portal.correspondence.models import DeliveryChannel
 from portal.document.blocks import build_sections
 from portal.document.document import Block, BlockKind, Document
 from portal.drafting.docx.writer import DocxMetadata, write_docx
@@ -33,11 +35,12 @@ from portal.evidence import service as evidence
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.issuance import service as issuance
-from portal.members import service as members
+from portal.members.seats.authority import EvidenceUpload, claim_authority, verify_authority
+from portal.members.seats.service import add_seat, list_seats
 from portal.rehearsal.example_letters import load_example_brief
-from portal.signoffs import service as signoffs
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
+from portal.signoffs.rounds.closing import abandon_letter, cancel_round
 from portal.status.page import get_round_status_page
 from portal.worker import make_worker
 from tests.application.small_app import client_of
@@ -63,7 +66,7 @@ def render(document):
 
 
 def deliver(issued, **more):
-    sent = service.ManualDelivery(service.DeliveryChannel.registered_post, "1 Private Street", AT)
+    sent = ManualDelivery(DeliveryChannel.registered_post, "1 Private Street", AT)
     issued.run(service.record_delivery, sent=sent, **more)
 
 
@@ -82,7 +85,7 @@ def respond(issued, *outcomes, at=AT):
 def add_private_entries(issued):
     """Add a note with a file, and a voided response."""
     staff, scope = issued.scenario.staff, {"campaign_id": issued.scenario.campaign_id}
-    file = service.Attachment("minutes.txt", issued.installation.files.put(b"Minutes"))
+    file = Attachment("minutes.txt", issued.installation.files.put(b"Minutes"))
     db.run(entries.add_note, staff, **scope, at=AT, text="Private meeting", file=file)
     db.run(
         entries.void_entry, staff, **scope, entry_id=respond(issued, "met", "refused").id, reason="Wrong case"
@@ -198,7 +201,7 @@ def test_missed_deadline_of_a_sent_letter_stays_after_a_follow_up(issued):
     assert ["left this demand unanswered" in text for text in (first, others)] == [False, True]
     issue_follow_up(LATE + timedelta(days=60))
     assert "No further answer" not in read_draft(issued)
-    sent = service.ManualDelivery(service.DeliveryChannel.registered_post, "1 Street", AT + (LATE - TODAY))
+    sent = ManualDelivery(DeliveryChannel.registered_post, "1 Street", AT + (LATE - TODAY))
     staff = issued.scenario.at(issued.scenario.staff, AT + (LATE - TODAY))
     issued.run(service.record_delivery, staff, issue_id=second, sent=sent)
     assert "set at 1 October 2027. No further answer had been received by then. It was" in read_draft(issued)
@@ -229,7 +232,7 @@ def test_follow_up_cites_the_exhibits_while_the_case_has_any(issued):
 
     assert count_citations() == [1, 1]
     staff = issued.scenario.staff
-    db.run(signoffs.abandon_letter, staff, letter_id=issued.scenario.letter_id)
+    db.run(abandon_letter, staff, letter_id=issued.scenario.letter_id)
     for exhibit in db.read(evidence.list_exhibits, staff, campaign_id=issued.scenario.campaign_id):
         db.run(evidence.remove_exhibit, staff, exhibit_id=exhibit.id)
     assert count_citations() == [0, 0]
@@ -348,19 +351,19 @@ def test_litigation_file_has_scans_mandates_and_dated_withdrawals(issued):
     scope, sign = {"campaign_id": scenario.campaign_id}, scenario.sign
 
     person_id = make_person("second@fca.example", "Second").id
-    db.run(members.add_seat, system_actor(AT), person_id=person_id, member_id=None, roles=[Role.case_manager])
+    db.run(add_seat, system_actor(AT), person_id=person_id, member_id=None, roles=[Role.case_manager])
     colleague = make_actor(Role.case_manager, person_id=person_id, person_name="Second", at=AT)
 
-    (seat,) = db.read(members.list_seats, scenario.staff, member_id=scenario.member_ids[1])
+    (seat,) = db.read(list_seats, scenario.staff, member_id=scenario.member_ids[1])
     claim = db.run(
-        members.claim_authority,
+        claim_authority,
         scenario.staff,
         seat_id=seat.id,
         basis=make_basis(),
-        uploads=[members.EvidenceUpload("power.pdf", b"%PDF-1.7 Power of attorney\n%%EOF")],
+        uploads=[EvidenceUpload("power.pdf", b"%PDF-1.7 Power of attorney\n%%EOF")],
         files=house.files,
     )
-    db.run(members.verify_authority, colleague, claim_id=claim.id, shown=claim.digest)
+    db.run(verify_authority, colleague, claim_id=claim.id, shown=claim.digest)
 
     def sign_on_paper(member, **_choices):
         entry = db.run(
@@ -371,7 +374,7 @@ def test_litigation_file_has_scans_mandates_and_dated_withdrawals(issued):
             decision="approve",
             heard=OfflineAnswerSource("Iwao Mori", "President", Channel.paper, AT),
             shown=scenario.shown(scenario.member_ids[member]),
-            uploads=[members.EvidenceUpload("scan.txt", b"We approve.")],
+            uploads=[EvidenceUpload("scan.txt", b"We approve.")],
             files=house.files,
             key=new_id(),
             consents={"text": True, "mandate": True, "listing": "withheld"},
@@ -443,7 +446,7 @@ def test_case_file_has_the_answers_to_an_earlier_request(app):
     case = Campaign(app)
     case.open()
     earlier = case.scenario.sign(2).signoff
-    db.run(signoffs.cancel_round, case.staff, round_id=case.scenario.round.id, reason="Sent again.")
+    db.run(cancel_round, case.staff, round_id=case.scenario.round.id, reason="Sent again.")
     case.vote()
     issue, house = case.issue(), case.installation
     db.run(log.sign_checkpoint, case.staff, key=house.log_key)

@@ -7,9 +7,11 @@ import pytest
 from portal import db
 from portal.correspondence import service
 from portal.correspondence.demand_status import Assessment
+from portal.correspondence.dto import ManualDelivery
 from portal.correspondence.escalation import documents
 from portal.correspondence.escalation import service as escalation
 from portal.correspondence.inquiries import raise_inquiry
+from portal.correspondence.models import DeliveryChannel
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.members.models import Association
@@ -83,7 +85,7 @@ def test_next_steps_says_that_the_letter_has_not_been_sent(app_and_letter):
     staff, path = client_of(app, issued.scenario.staff), f"/campaigns/{issued.scenario.campaign_id}/next"
     page = staff.get(path).text
     assert ("No delivery of" in page, "still has time" in page) == (True, False)
-    sent = service.ManualDelivery(service.DeliveryChannel.registered_post, "1 Example Street", AT)
+    sent = ManualDelivery(DeliveryChannel.registered_post, "1 Example Street", AT)
     issued.run(service.record_delivery, sent=sent)
     assert "No delivery of" not in staff.get(path).text
 
@@ -95,7 +97,7 @@ def record_response(issued, summary, assessment):
 
 def test_member_reads_the_latest_response_before_the_deliveries(app_and_letter):
     app, issued = app_and_letter
-    sent = service.ManualDelivery(service.DeliveryChannel.post, "1 Example Street", AT)
+    sent = ManualDelivery(DeliveryChannel.post, "1 Example Street", AT)
     issued.run(service.record_delivery, sent=sent)
     record_response(issued, "We will look into it.", Assessment.unanswered)
     record_response(issued, "We will not stop.", Assessment.refused)

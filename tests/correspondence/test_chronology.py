@@ -8,11 +8,15 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.models import Stage
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.ids import new_id
 from portal.correspondence import chronology, entries, service, visibility
 from portal.correspondence.demand_status import Assessment
+from portal.correspondence.dto import ManualDelivery
+from portal.correspondence.inquiries import raise_inquiry
+from portal.correspondence.models import DeliveryChannel
 from tests.application.rows import insert
 from tests.application.small_app import client_with_new_seat, submit
 from tests.correspondence.conftest import AT, PROJECTION, create_correspondence_fixture
@@ -92,7 +96,7 @@ class Case:
         ).id
 
     def send(self, at=AT):
-        sent = service.ManualDelivery(service.DeliveryChannel.post, "1 Example Street", at)
+        sent = ManualDelivery(DeliveryChannel.post, "1 Example Street", at)
         return db.run(service.record_delivery, self.staff, issue_id=self.first, sent=sent).id
 
 
@@ -192,7 +196,7 @@ def test_each_reader_gets_only_its_events_in_the_associations_time_zone(case):
     case.run(entries.add_note, at=AT - 90 * DAY, text="We telephoned.")
     case.send()
     case.reply(case.first, "met", "met", at=AT.replace(day=14, hour=22))
-    case.run(service.raise_inquiry, case.member, text="Our hero.")
+    case.run(raise_inquiry, case.member, text="Our hero.")
 
     def list_days(events):
         return [(event.kind, event.at.day) for event in events]
@@ -229,7 +233,7 @@ def test_case_moves_between_talks_and_litigation_and_keeps_every_move(case):
         case.run(
             campaigns.move_stage,
             replace(case.staff, at=AT + n * DAY),
-            stage=campaigns.Stage(stage),
+            stage=Stage(stage),
             reason=stage,
         )
     reasons = [event.details[0] for event in case.read().events if event.kind == "stage"]

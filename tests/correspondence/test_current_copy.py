@@ -23,8 +23,9 @@ from portal.members.models import Association
 from portal.notifications.content.rendering import render_message
 from portal.notifications.mailer import get_mailer
 from portal.people import member_merge
-from portal.signoffs import service as signoffs
+from portal.signoffs.answers.service import withdraw_signoff
 from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.queries import get_roll
 from tests.application.small_app import client_of
 from tests.correspondence.issued_letter import NAMING, IssuedLetterFixture
@@ -65,7 +66,7 @@ def act_as_supporter(issued, name, issue):
 
 
 def withdraw(issued, member, issue):
-    db.run(signoffs.withdraw_signoff, issued.member(member), round_id=issue.round_id, key=new_id())
+    db.run(withdraw_signoff, issued.member(member), round_id=issue.round_id, key=new_id())
 
 
 @pytest.mark.integration
@@ -114,7 +115,7 @@ def test_copy_and_page_agree_after_any_changes(app, make_scenario, seed):
             named_supporters.remove(name := rng.choice(sorted(named_supporters)))
             act = act_as_supporter(issued, name, supporters[name])
             if step == "withdraw":
-                db.run(signoffs.withdraw_signoff, act, round_id=supporters.pop(name).round_id, key=new_id())
+                db.run(withdraw_signoff, act, round_id=supporters.pop(name).round_id, key=new_id())
             else:
                 issued.run(supplements.withdraw_name, act, issue_id=supporters[name].id)
         page = lxml.html.fromstring(client.get(path, headers={"Accept-Language": "en"}).text)
@@ -201,7 +202,7 @@ def test_late_signer_gets_letter_supplement_and_copy(app, make_scenario):
     issued = issue_letter(app, scenario)
     token = issued.send_supplement()
     scenario.sign(2, consents={**CONSENTS, "naming": "public", "listing": "withheld"})
-    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
     scenario.countersign()
     added = db.run(
         issuance.reserve_issue,

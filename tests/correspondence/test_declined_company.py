@@ -17,7 +17,7 @@ from portal.letters import supplements
 from portal.letters.register import readers
 from portal.sending.review import build_review
 from portal.sending.strict_circulation import circulate_to_accounts
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.queries import get_roll
 from tests.application.small_app import client_of
 from tests.signoffs.scenario import AT
@@ -187,7 +187,7 @@ def test_company_that_declined_loses_recipient_only_exhibits_when_signing_ends(i
     decline(issued)
     assert can_see(issued, DECLINER, confidential)
     scenario.sign(SILENT)
-    db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    db.run(close_round, scenario.staff, round_id=scenario.round.id)
     assert (can_see(issued, DECLINER, public), can_see(issued, DECLINER, confidential)) == (True, False)
 
 

@@ -6,6 +6,7 @@ from portal import db
 from portal.letters import supplements
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
+from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.deferral import defer_newcomers, get_deferrals
 from portal.signoffs.rounds.opening import add_to_roll
 from portal.signoffs.signed_works.entries import list_entries
@@ -29,7 +30,7 @@ def deferred(issued):
     (shown,) = db.fetch(list_entries, scenario.now(), scenario.staff.at)
     late = scenario.sign(4, consents={**CONSENTS, "naming": "addressee"}).signoff
     db.run(defer_newcomers, scenario.staff, round_id, shown.token)
-    db.run(signoffs.close_round, scenario.staff, round_id=round_id)
+    db.run(close_round, scenario.staff, round_id=round_id)
     assert db.fetch(get_deferrals, round_id) == {late.member_id: None}
     return late
 

@@ -9,10 +9,14 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.models import Stage
 from portal.correspondence import jobs, service
+from portal.correspondence.demand_status import Assessment
 from portal.correspondence.entries import void_entry
 from portal.correspondence.escalation import mandates
-from portal.correspondence.service import Assessment, MemberAccess
+from portal.correspondence.inquiries import answer_inquiry, raise_inquiry
+from portal.correspondence.models import MemberAccess
+from portal.correspondence.visibility import set_member_access
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.service import load_revision
 from portal.jobs.registry import JobRegistry, Lane
@@ -82,19 +86,19 @@ def test_reply_is_announced_once_to_every_signatory_even_if_its_text_is_withheld
     record_reply(issued, "About Company 1, Inc.")
     assert sorted(take_emails(issued, "response")) == ordinary  # Nothing shows who is named.
     for sight in (MemberAccess.standing, MemberAccess.files):
-        run_in_case(issued, service.set_member_access, sight=sight)
+        run_in_case(issued, set_member_access, sight=sight)
     assert list_notified(issued) == []
     run_in_case(issued, void_entry, entry_id=record_reply(issued).id, reason="A mistake.")
     assert list_notified(issued) == []
 
 
 def test_replies_that_are_shared_later_are_announced_together_and_once(issued):
-    run_in_case(issued, service.set_member_access, sight=MemberAccess.standing)
+    run_in_case(issued, set_member_access, sight=MemberAccess.standing)
     record_reply(issued)
     record_reply(issued)
     assert list_notified(issued) == []
     for sight, expected in (("summaries", SIGNATORIES), ("standing", []), ("files", [])):
-        run_in_case(issued, service.set_member_access, sight=MemberAccess(sight))
+        run_in_case(issued, set_member_access, sight=MemberAccess(sight))
         assert list_notified(issued) == expected
 
 
@@ -107,8 +111,8 @@ def test_current_signer_gets_personal_links_and_staff_hear_of_inquiries_and_mand
     send_request(scenario, "former@company.example")
     send_request(scenario)
     record_reply(issued)
-    inquiry = run_in_case(issued, service.raise_inquiry, issued.member(0), text="Confidential words.")
-    db.run(service.answer_inquiry, scenario.staff, inquiry_id=inquiry.id, answer="Confidential words.")
+    inquiry = run_in_case(issued, raise_inquiry, issued.member(0), text="Confidential words.")
+    db.run(answer_inquiry, scenario.staff, inquiry_id=inquiry.id, answer="Confidential words.")
     run_in_case(issued, mandates.request_mandates)
     case = f"/campaigns/{scenario.campaign_id}"
     pages = {
@@ -165,5 +169,5 @@ def test_old_demand_or_closed_case_is_not_announced(issued, reason):
     elif reason == "withdrawn":
         issued.run(letters.withdraw_issue, reason="Sent in error.")
     elif reason == "settled":
-        run_in_case(issued, campaigns.move_stage, stage=campaigns.Stage.settlement, reason="Agreed.")
+        run_in_case(issued, campaigns.move_stage, stage=Stage.settlement, reason="Agreed.")
     assert take_emails(issued, "overdue", at) == []

@@ -10,11 +10,12 @@ from hashlib import sha256
 import pytest
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import end_participation
 from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequiredError, ValidationError
 from portal.core.permissions import Role
 from portal.correspondence import service
 from portal.correspondence.demand_status import Assessment, Demand, DemandStatus
+from portal.correspondence.dto import Attachment
 from portal.correspondence.escalation import case_file, documents, mandates
 from portal.correspondence.escalation import service as escalation
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
@@ -138,7 +139,7 @@ def test_term_sheet_needs_counsel_clearance_of_the_current_mandates(issued):
     record_opinion()
     assert list_parties() == [0, 4]
     db.run(mandates.set_mandate, issued.member(0), **scope, given=False)
-    db.run(campaigns.end_participation, issued.member(4), **scope, member_id=issued.scenario.member_ids[4])
+    db.run(end_participation, issued.member(4), **scope, member_id=issued.scenario.member_ids[4])
     assert_unavailable("No member has granted")
 
 
@@ -148,7 +149,7 @@ def test_case_file_contains_letters_responses_and_their_digests(app_and_letter):
     files, staff = issued.installation.files, issued.scenario.staff
     for exhibit in "1234":
         files.put(exhibit.encode())
-    record_response(issued, file=service.Attachment("../../answer.pdf", files.put(b"their answer")))
+    record_response(issued, file=Attachment("../../answer.pdf", files.put(b"their answer")))
     worker = app.extensions["rensho-worker"]()
     worker.drain(datetime.now(UTC))
     task_id = db.run(

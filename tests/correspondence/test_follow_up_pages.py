@@ -7,8 +7,10 @@ import pytest
 from portal import db
 from portal.core.errors import Conflict
 from portal.correspondence import service
+from portal.correspondence.dto import ManualDelivery
 from portal.correspondence.escalation.service import start_follow_up_letter
-from portal.signoffs import service as signoffs
+from portal.correspondence.models import DeliveryChannel
+from portal.signoffs.rounds.closing import abandon_letter
 from tests.application.small_app import client_of
 from tests.signoffs.scenario import AT
 
@@ -61,7 +63,7 @@ def test_second_follow_up_leads_to_the_first_until_that_is_discarded(app_and_let
     with pytest.raises(Conflict, match="already in progress"):
         start_follow_up(issued)
     assert staff.get(path).location == f"/campaigns/{draft.campaign_id}/status"
-    db.run(signoffs.abandon_letter, issued.scenario.staff, letter_id=draft.id)
+    db.run(abandon_letter, issued.scenario.staff, letter_id=draft.id)
     assert staff.get(path).status_code == 200
 
 
@@ -69,7 +71,7 @@ def test_second_follow_up_leads_to_the_first_until_that_is_discarded(app_and_let
 def test_unsent_supplement_leaves_record_response_at_the_top(app_and_letter):
     app, issued = app_and_letter
     assert "No response recorded yet" not in read_page(app, issued, "correspondence")
-    sent = service.ManualDelivery(service.DeliveryChannel.post, "1 Example Street", AT)
+    sent = ManualDelivery(DeliveryChannel.post, "1 Example Street", AT)
     issued.run(service.record_delivery, sent=sent)
     issued.issue_supplement(3)
     page = read_page(app, issued, "correspondence")

@@ -8,8 +8,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.campaigns import service as campaigns
 from portal.campaigns.models import Participation
+from portal.campaigns.participation import end_participation
 from portal.core.actor import RequestGrant, system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.ids import new_id
@@ -18,11 +18,13 @@ from portal.correspondence import letter_email, service
 from portal.correspondence.escalation import documents, mandates
 from portal.correspondence.escalation.press import build_press_kit
 from portal.correspondence.escalation.service import build_escalation_draft, start_follow_up_letter
+from portal.correspondence.inquiries import get_inquiry, raise_inquiry
 from portal.letters import embargo, press_text, supplements
 from portal.letters import service as letters
 from portal.letters.bundles.tasks import enqueue_bundle
 from portal.letters.issuance import service as issuance
-from portal.members import service as members
+from portal.members.seats.authority import EvidenceUpload
+from portal.members.seats.service import end_seat, list_active_seats
 from portal.notifications import outbox
 from portal.notifications.mailer import PermanentMailError
 from portal.sending.late_answers import preview_late_round, record_late_answer
@@ -94,8 +96,8 @@ def test_public_texts_cannot_name_a_signer_known_only_to_the_recipient(issued):
 
 def test_signer_whose_seat_ended_cannot_give_a_mandate(issued):
     signer = issued.member(0)
-    (seat,) = db.fetch(members.list_active_seats, signer.member_id, Role.signatory)
-    db.run(members.end_seat, system_actor(signer.at), seat_id=seat.id)
+    (seat,) = db.fetch(list_active_seats, signer.member_id, Role.signatory)
+    db.run(end_seat, system_actor(signer.at), seat_id=seat.id)
     with pytest.raises(Forbidden, match="no longer have permission"):
         db.run(mandates.set_mandate, signer, campaign_id=issued.letter.campaign_id, given=True)
 
@@ -134,7 +136,7 @@ def test_company_that_left_the_campaign_cannot_read_its_correspondence_or_mandat
         "mandate": partial(db.read, mandates.get_mandate_time, leaver, campaign_id=campaign_id),
     }
     db.run(
-        campaigns.end_participation,
+        end_participation,
         system_actor(leaver.at),
         campaign_id=campaign_id,
         member_id=leaver.member_id,
@@ -164,7 +166,7 @@ def test_late_approval_is_not_recorded_for_a_company_that_has_since_declined(iss
         heard=OfflineAnswerSource("Ito Hana", "Head of Legal", Channel.telephone, at),
         decision="approve",
         consents=CONSENTS,
-        uploads=[members.EvidenceUpload("note.pdf", PDF)],
+        uploads=[EvidenceUpload("note.pdf", PDF)],
         files=MemoryFileStore(),
         key=new_id(),
     )
@@ -212,7 +214,7 @@ def test_escalation_draft_cannot_keep_a_private_name_without_confirmation(issued
 def test_link_for_the_works_list_does_not_open_the_companys_inquiry(issued):
     signer, letter = issued.member(0), issued.letter
     inquiry = db.run(
-        service.raise_inquiry,
+        raise_inquiry,
         signer,
         campaign_id=letter.campaign_id,
         text="Our hero appears.",
@@ -220,4 +222,4 @@ def test_link_for_the_works_list_does_not_open_the_companys_inquiry(issued):
     )
     grant = RequestGrant(new_id(), letter.round_id, letter.campaign_id, letter.letter_id, for_works=True)
     with pytest.raises(NotFound):
-        db.read(service.get_inquiry, replace(signer, person_id=new_id(), grant=grant), inquiry_id=inquiry.id)
+        db.read(get_inquiry, replace(signer, person_id=new_id(), grant=grant), inquiry_id=inquiry.id)

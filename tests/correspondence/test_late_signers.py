@@ -22,6 +22,8 @@ from portal.notifications.models import Message
 from portal.signoffs import service as signoffs
 from portal.signoffs.consents import Naming
 from portal.signoffs.receipts.document import DisplayedDigests
+from portal.signoffs.rounds.closing import cancel_round, close_round_if_due
+from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.supporters import SignOnAnswer, accept_answers
 from tests.application.small_app import client_of
@@ -57,7 +59,7 @@ def open_round(issued):
 
 def list_roll(issued):
     round_id = open_round(issued).id
-    roll = db.read(lambda session, _act: signoffs.get_roll(session, round_id), issued.scenario.staff)
+    roll = db.read(lambda session, _act: get_roll(session, round_id), issued.scenario.staff)
     return [line.names["en"] for line in roll]
 
 
@@ -147,7 +149,7 @@ def test_round_without_a_signature_cannot_be_added_and_lapses_without_email(issu
     with pytest.raises(Conflict):
         countersign_and_add(issued)
     view = issued.scenario.round
-    closed = db.run(signoffs.close_round_if_due, system_actor(view.deadline + timedelta(minutes=1)), view.id)
+    closed = db.run(close_round_if_due, system_actor(view.deadline + timedelta(minutes=1)), view.id)
     assert closed.state == "lapsed"
     assert list_mail("signoffs/lapsed") == list_mail("signoffs/lapsed_staff") == []
     signer = client_of(issued.app, issued.scenario.signatories[issued.scenario.member_ids[2]])
@@ -160,7 +162,7 @@ def test_company_that_declined_in_an_earlier_round_is_not_suggested(app, make_sc
     scenario = make_scenario(4, officers=1, at=start_of_minute())
     scenario.open("2", deadline=scenario.staff.at + timedelta(days=3), requests=False)
     scenario.sign(3, "decline", reason="We are in talks.")
-    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="A new text follows.")
+    db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="A new text follows.")
     issued = _issue(app, scenario)
     add_signers(issued)
     assert list_roll(issued) == ["Company 2, Inc."]

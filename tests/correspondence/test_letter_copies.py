@@ -32,7 +32,8 @@ from portal.notifications.mailer import (
 )
 from portal.notifications.models import Message
 from portal.notifications.outbox import COVER_NOTE, enqueue_message
-from portal.notifications.smtp import SmtpMailer, connection
+from portal.notifications.smtp import connection
+from portal.notifications.smtp.transport import SmtpMailer
 from portal.ops.settings import store
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of, small_app

@@ -17,6 +17,7 @@ from portal import db
 from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions
 from portal.campaigns.models import Campaign
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound, ValidationError
@@ -118,7 +119,7 @@ def office(tmp_path, database, make_scenario):
 def test_cover_email_is_in_recipient_language(tmp_path, sqlite_database, make_scenario):
     with small_app(tmp_path, sqlite_database) as app:
         scenario, house = make_scenario(4, officers=1), app.extensions["rensho-house"]
-        options = campaigns.LetterOptions(recipient_language="en")
+        options = LetterOptions(recipient_language="en")
         db.run(
             campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options
         )

@@ -12,8 +12,13 @@ from portal import db
 from portal.core.errors import Conflict, ValidationError
 from portal.core.permissions import Role
 from portal.correspondence import service
+from portal.correspondence.demand_status import Assessment
+from portal.correspondence.dto import Attachment, ManualDelivery
 from portal.correspondence.escalation import mandates
+from portal.correspondence.inquiries import raise_inquiry
+from portal.correspondence.models import DeliveryChannel, MemberAccess
 from portal.correspondence.signatories import list_signatory_members
+from portal.correspondence.visibility import set_member_access
 from portal.evidence import offers
 from portal.people import member_merge
 from portal.privacy.data_export import export_personal_data
@@ -52,9 +57,9 @@ class Dispute:
         self.tokens["supporter"] = db.run(create_links, scenario.staff, [supporter.request_id])[0].token
         self.issued = issued = issue_open_vote(app, scenario)
         self.tokens |= {"signer": issued.token, "silent": issued.silent_token}
-        self.file = service.Attachment("scan.pdf", app.extensions["rensho-house"].files.put(b"scan"))
-        sent = service.ManualDelivery(
-            channel=service.DeliveryChannel.courier,
+        self.file = Attachment("scan.pdf", app.extensions["rensho-house"].files.put(b"scan"))
+        sent = ManualDelivery(
+            channel=DeliveryChannel.courier,
             to_text="1 Model Way",
             at=scenario.staff.at,
             slip=self.file,
@@ -66,10 +71,10 @@ class Dispute:
             received_at=scenario.staff.at,
             from_text="Their counsel",
             summary=REPLY,
-            assessed={demand.number: service.Assessment.refused for demand in demands},
+            assessed={demand.number: Assessment.refused for demand in demands},
             file=self.file,
         )
-        self.run(service.set_member_access, sight=service.MemberAccess.files)
+        self.run(set_member_access, sight=MemberAccess.files)
 
     def run(self, use_case, **arguments):
         return db.run(use_case, self.scenario.staff, campaign_id=self.scenario.campaign_id, **arguments)
@@ -92,8 +97,8 @@ def dispute(app, make_scenario):
 def test_access_matrix_of_personal_links(dispute):
     own, _, silent, _ = dispute.scenario.member_ids
     with pytest.raises(ValidationError):
-        dispute.run(service.raise_inquiry, member_id=silent, text="Ours.")
-    inquiry = dispute.run(service.raise_inquiry, member_id=own, text="Ours.", exhibits=[dispute.file])
+        dispute.run(raise_inquiry, member_id=silent, text="Ours.")
+    inquiry = dispute.run(raise_inquiry, member_id=own, text="Ours.", exhibits=[dispute.file])
     index, inquire, mandate = (
         f"{dispute.url}/{page}" for page in ("correspondence", "inquiries/new", "mandate")
     )
@@ -143,7 +148,7 @@ def test_error_summary_does_not_call_an_emailed_code_an_authenticator_code(dispu
 def test_access_matrix_of_offered_evidence(dispute, monkeypatch):
     path, work = f"{dispute.url}/exhibits/offer", "Tides"
     # The scenario's works lists have no rows.
-    monkeypatch.setattr(offers.works, "load_submission_rows", lambda *_: [SimpleNamespace(title=work)])
+    monkeypatch.setattr(offers, "load_submission_rows", lambda *_: [SimpleNamespace(title=work)])
     # Whether the link gets the form, the status of a submission, and whose offers it then sees.
     matrix = {
         "signer": [True, 303, {"signer"}],

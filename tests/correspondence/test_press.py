@@ -12,7 +12,7 @@ import pytest
 from lxml import html
 
 from portal import db
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.actor import system_actor
 from portal.core.errors import Forbidden, ValidationError
 from portal.correspondence.escalation import documents, press
@@ -20,7 +20,7 @@ from portal.letters import embargo, supplements
 from portal.letters import service as letters
 from portal.letters.press_text import PressText, find_press_text, save_press_text
 from portal.letters.register.addenda import LetterAddenda, SignatoryStatus, SupporterGroup
-from portal.members import service as members
+from portal.members.seats.service import end_seat, list_person_seats
 from portal.privacy import data_export, erasure
 from tests.application.small_app import client_of
 from tests.bench.query_counter import count_queries
@@ -233,14 +233,14 @@ def test_count_of_unnamed_signatories_needs_no_list_before_it(issued):
 
 def test_erasure_removes_a_press_contact_and_reports_other_mentions(issued):
     staff, user, reference = issued.scenario.staff, issued.member(0), issued.letter.reference
-    (seat,) = db.fetch(members.list_person_seats, user.person_id)
+    (seat,) = db.fetch(list_person_seats, user.person_id)
     retained = f"{seat.person_name} speaks\nAsk other.{seat.email} or {seat.email}.example\n"
     texts = {"en": f"{retained}Ask {seat.email.upper()}.", "ja": f"発表\n連絡は{seat.email}まで"}
     issued.run(save_press_text, press=PressText(texts, is_public=False))
     for actor, expected in ((user, [reference]), (issued.member(1), [])):
         assert db.read(data_export.export_personal_data, actor)["press_statements"] == expected
 
-    db.run(members.end_seat, staff, seat_id=seat.id)
+    db.run(end_seat, staff, seat_id=seat.id)
     preview = db.read(erasure.preview_erasure, staff, person_id=user.person_id)
     for messages in (preview.goes, preview.stays):
         assert any(reference in message.render("en") for message in messages)

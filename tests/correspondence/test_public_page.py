@@ -10,6 +10,7 @@ from PIL import Image
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.core.digest import digest_bytes
 from portal.core.permissions import Role
 from portal.correspondence import preview_image, public_schedule
@@ -18,9 +19,9 @@ from portal.correspondence.views import public
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.record.schedule import ScheduleRow, read_schedule, write_schedule
-from portal.members import service as members
+from portal.members.registry.logos import prepare_logo, set_member_logo
 from portal.rehearsal import scenario as steps
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import close_round
 from tests.application.small_app import small_app
 from tests.correspondence.issued_letter import IssuedLetterFixture
 from tests.signoffs.scenario import build_scenario
@@ -41,14 +42,14 @@ COMPANIES = (
 def make_logo(number: int) -> bytes:
     png = io.BytesIO()
     Image.new("RGB", (80, 40), (40 * number, 0, 0)).save(png, "PNG")
-    return members.prepare_logo(png.getvalue())
+    return prepare_logo(png.getvalue())
 
 
 class LetterWithWorks(IssuedLetterFixture):
     """A sealed letter whose signatories have real works lists and logos."""
 
     def __post_init__(self) -> None:
-        options = campaigns.LetterOptions(signatories=campaigns.SignatoryStyle.logos)
+        options = LetterOptions(signatories=SignatoryStyle.logos)
         scenario = self.scenario
         db.run(
             campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options
@@ -63,13 +64,13 @@ class LetterWithWorks(IssuedLetterFixture):
             act = replace(
                 self.member(number), roles=frozenset({Role.signatory, Role.manager, Role.contributor})
             )
-            db.run(members.set_member_logo, act, member_id=act.member_id, png=make_logo(number), files=files)
+            db.run(set_member_logo, act, member_id=act.member_id, png=make_logo(number), files=files)
             # Company 1 is named to the recipient only, and the others may remove their names later.
             rows = [f"{title},film,2001,Ann Lee; Company 1; Company 2; Company 3" for title in titles]
             works = "\n".join(["Title,Type,Year,Author", *rows]).encode()
             steps.submit_works_file(act, scenario.campaign_id, works, "works.csv")
             steps.approve_round(act, scenario.round.id, naming=naming, listing=listing)
-        scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+        scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
         scenario.countersign()
 
 

@@ -13,8 +13,11 @@ from portal.core.actor import Actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.permissions import Role
-from portal.correspondence import service
-from portal.correspondence.service import Assessment, Attachment, DeliveryChannel, DeliveryState, InquiryState
+from portal.correspondence import inquiries, service
+from portal.correspondence.demand_status import Assessment
+from portal.correspondence.dto import Attachment
+from portal.correspondence.inquiries import answer_inquiry, forward_inquiry, get_inquiry
+from portal.correspondence.models import DeliveryChannel, DeliveryState, InquiryState
 from tests.correspondence.conftest import AT, CorrespondenceFixture, create_correspondence_fixture
 
 A = Assessment
@@ -249,7 +252,7 @@ def test_non_participant_cannot_read_correspondence_or_raise_an_inquiry(
         with pytest.raises(NotFound):
             db.read(use_case, act, **arguments)
     with pytest.raises(NotFound):
-        db.run(service.raise_inquiry, act, campaign_id=scenario.campaign_id, text="Ours.")
+        db.run(inquiries.raise_inquiry, act, campaign_id=scenario.campaign_id, text="Ours.")
 
 
 # --- inquiries ------------------------------------------------------------------------------------
@@ -257,7 +260,7 @@ def test_non_participant_cannot_read_correspondence_or_raise_an_inquiry(
 
 def raise_inquiry(scenario: CorrespondenceFixture):
     return db.run(
-        service.raise_inquiry,
+        inquiries.raise_inquiry,
         scenario.one,
         campaign_id=scenario.campaign_id,
         text="Our hero appears.",
@@ -269,20 +272,20 @@ def raise_inquiry(scenario: CorrespondenceFixture):
 def test_an_inquiry_is_forwarded_and_answered(database) -> None:
     scenario = create_correspondence_fixture()
     inquiry = raise_inquiry(scenario)
-    db.run(service.forward_inquiry, scenario.staff, inquiry_id=inquiry.id)
-    db.run(service.answer_inquiry, scenario.staff, inquiry_id=inquiry.id, answer="They removed it.")
-    view = db.read(service.get_inquiry, scenario.one, inquiry_id=inquiry.id)
+    db.run(forward_inquiry, scenario.staff, inquiry_id=inquiry.id)
+    db.run(answer_inquiry, scenario.staff, inquiry_id=inquiry.id, answer="They removed it.")
+    view = db.read(get_inquiry, scenario.one, inquiry_id=inquiry.id)
     assert (view.state, view.answer) == (InquiryState.answered, "They removed it.")
     assert [kind.rpartition(":")[2] for kind, _ in read_log()] == ["raised", "forwarded", "answered"]
     assert "hero" not in json.dumps(read_log())
     with pytest.raises(Conflict):
-        db.run(service.forward_inquiry, scenario.staff, inquiry_id=inquiry.id)
+        db.run(forward_inquiry, scenario.staff, inquiry_id=inquiry.id)
 
 
 def test_inquiry_is_hidden_from_other_members(scenario: CorrespondenceFixture) -> None:
     inquiry = raise_inquiry(scenario)
     with pytest.raises(NotFound):
-        db.read(service.get_inquiry, scenario.other, inquiry_id=inquiry.id)
+        db.read(get_inquiry, scenario.other, inquiry_id=inquiry.id)
     assert overview(scenario, scenario.other).inquiries == ()
     assert [item.id for item in overview(scenario, scenario.one).inquiries] == [inquiry.id]
     assert [item.id for item in overview(scenario, scenario.staff).inquiries] == [inquiry.id]
@@ -291,9 +294,9 @@ def test_inquiry_is_hidden_from_other_members(scenario: CorrespondenceFixture) -
 def test_member_cannot_answer_and_staff_cannot_raise_an_inquiry(scenario: CorrespondenceFixture) -> None:
     inquiry = raise_inquiry(scenario)
     with pytest.raises(Forbidden):
-        db.run(service.answer_inquiry, scenario.one, inquiry_id=inquiry.id, answer="Yes.")
+        db.run(answer_inquiry, scenario.one, inquiry_id=inquiry.id, answer="Yes.")
     with pytest.raises(Forbidden):
-        db.run(service.raise_inquiry, scenario.staff, campaign_id=scenario.campaign_id, text="x")
+        db.run(inquiries.raise_inquiry, scenario.staff, campaign_id=scenario.campaign_id, text="x")
 
 
 @pytest.mark.variation
@@ -303,14 +306,14 @@ def test_member_cannot_answer_and_staff_cannot_raise_an_inquiry(scenario: Corres
 )
 def test_inquiry_url_must_be_an_absolute_web_url(scenario: CorrespondenceFixture, url: str) -> None:
     with pytest.raises(ValidationError):
-        db.run(service.raise_inquiry, scenario.one, campaign_id=scenario.campaign_id, text="x", url=url)
+        db.run(inquiries.raise_inquiry, scenario.one, campaign_id=scenario.campaign_id, text="x", url=url)
 
 
 @pytest.mark.variation
 def test_unknown_correspondence_ids_raise_not_found(scenario: CorrespondenceFixture) -> None:
     for use_case, arguments in (
         (service.get_delivery, {"delivery_id": "f" * 32}),
-        (service.get_inquiry, {"inquiry_id": "f" * 32}),
+        (get_inquiry, {"inquiry_id": "f" * 32}),
         (service.get_response, {"response_id": "f" * 32}),
         (service.get_correspondence, {"campaign_id": "f" * 32, "today": datetime.now(UTC).date()}),
     ):

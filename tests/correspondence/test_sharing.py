@@ -21,8 +21,11 @@ from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound, ValidationError
 from portal.correspondence import service, text_review
-from portal.correspondence.service import Assessment, Attachment, MemberAccess
-from portal.correspondence.visibility import get_member_access
+from portal.correspondence.demand_status import Assessment
+from portal.correspondence.dto import Attachment
+from portal.correspondence.inquiries import answer_inquiry, get_inquiry, raise_inquiry
+from portal.correspondence.models import DeliveryChannel, MemberAccess
+from portal.correspondence.visibility import get_member_access, set_member_access
 from portal.document.edits import ChangeKind, TextChange
 from portal.drafting.discussion import policy, proposals
 from portal.drafting.discussion.comments import add_comment
@@ -35,9 +38,9 @@ from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.bundles.tasks import _collect_member_files
 from portal.letters.press_text import PressText, drop_withheld_lines, save_press_text
-from portal.signoffs import service as signoffs
 from portal.signoffs.corrections.service import submit_working_copy
 from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.extension import extend_round
 from portal.signoffs.voiding.service import void_approval
 from tests.application.small_app import client_of, small_app, submit
@@ -100,15 +103,13 @@ def press(client, page, label, **changes):
 def test_keep_is_logged_and_covers_only_the_passages_shown(app_and_letter):
     app, issued = app_and_letter
     staff, text = client_of(app, issued.scenario.staff), "Company 1, Inc. agrees."
-    inquiry = db.run(
-        service.raise_inquiry, issued.member(0), campaign_id=issued.scenario.campaign_id, text="News?"
-    )
+    inquiry = db.run(raise_inquiry, issued.member(0), campaign_id=issued.scenario.campaign_id, text="News?")
     question = press(staff, staff.get(f"/inquiries/{inquiry.id}"), "Record answer", answer=text)
     assert "that Company 1, Inc. has withheld" in question.text
     assert press(staff, question, "Continue with edits").status_code == 422
     assert press(staff, question, "Keep and continue", answer="Company 1, Inc. signed.").status_code == 422
     press(staff, question, "Keep and continue")
-    assert db.read(service.get_inquiry, issued.member(0), inquiry_id=inquiry.id).answer == text
+    assert db.read(get_inquiry, issued.member(0), inquiry_id=inquiry.id).answer == text
     kept = sa.select(sa.func.count()).where(LogEntry.kind == "campaigns:passage:kept")
     assert db.fetch(lambda session: session.scalar(kept)) == 1
     assert list_texts(issued) == []
@@ -127,7 +128,7 @@ def test_reply_is_shared_from_its_form_but_not_by_an_old_tab(app_and_letter):
     press(staff, staff.get(path), "Record response", sight="files", **fields)
     assert db.fetch(get_member_access, case) == "files"
     old_tab = staff.get(path)
-    db.run(service.set_member_access, issued.scenario.staff, campaign_id=case, sight=MemberAccess.standing)
+    db.run(set_member_access, issued.scenario.staff, campaign_id=case, sight=MemberAccess.standing)
     assert "Response recorded." in press(staff, old_tab, "Record response", **fields).text
     assert db.fetch(get_member_access, case) == "standing"
 
@@ -183,9 +184,7 @@ def test_reply_is_hidden_only_for_a_secret_and_a_later_removal_is_reported(issue
     confidential, public, silent = (record_reply(issued, f"About Company {n}, Inc.") for n in (1, 2, 3))
     assert read_reply(issued, 0, public) == (public.summary, None)
     scenario = issued.scenario
-    db.run(
-        service.set_member_access, scenario.staff, campaign_id=scenario.campaign_id, sight=MemberAccess.files
-    )
+    db.run(set_member_access, scenario.staff, campaign_id=scenario.campaign_id, sight=MemberAccess.files)
     assert read_reply(issued, 0, public) == (public.summary, FILE)
     assert read_reply(issued, 0, confidential) == ("", None)
     assert read_reply(issued, 0, silent) == (silent.summary, FILE)
@@ -223,7 +222,7 @@ def test_pages_warn_staff_and_show_members_no_withheld_name(app_and_letter):
     scenario, text = issued.scenario, "About Company 1, Inc."
     case = {"campaign_id": scenario.campaign_id}
     record_reply(issued, text)
-    issued.run(service.prepare_delivery, channel=service.DeliveryChannel.post, to_text=text)
+    issued.run(service.prepare_delivery, channel=DeliveryChannel.post, to_text=text)
     exhibit = db.run(
         evidence.add_exhibit,
         scenario.staff,
@@ -249,10 +248,10 @@ def test_pages_warn_staff_and_show_members_no_withheld_name(app_and_letter):
     assert "Abbreviations and indirect descriptions are not detected" in staff.get(upload).text
     delivery = f"/issues/{issued.letter.id}/deliveries/new"
     assert "Only staff can download this file" in staff.get(delivery).text
-    db.run(service.set_member_access, scenario.staff, **case, sight=MemberAccess.files)
+    db.run(set_member_access, scenario.staff, **case, sight=MemberAccess.files)
     assert "You have chosen to share files" in staff.get(delivery).text
 
-    inquiry = db.run(service.raise_inquiry, issued.member(0), **case, text="Who else?")
+    inquiry = db.run(raise_inquiry, issued.member(0), **case, text="Who else?")
     refused = submit(staff, f"/inquiries/{inquiry.id}/answer", on=f"/inquiries/{inquiry.id}", answer=text)
     assert refused.status_code == 422
     assert text in refused.text
@@ -265,12 +264,12 @@ def test_pages_warn_staff_and_show_members_no_withheld_name(app_and_letter):
 
 def test_removed_name_leaves_a_public_withdrawal_reason_but_not_an_answer(issued):
     scenario, text = issued.scenario, "Company 2, Inc. has settled."
-    inquiry = db.run(service.raise_inquiry, issued.member(0), campaign_id=scenario.campaign_id, text="News?")
-    db.run(service.answer_inquiry, scenario.staff, inquiry_id=inquiry.id, answer=text)
+    inquiry = db.run(raise_inquiry, issued.member(0), campaign_id=scenario.campaign_id, text="News?")
+    db.run(answer_inquiry, scenario.staff, inquiry_id=inquiry.id, answer=text)
     issued.run(letters.publish_issue)
     issued.run(letters.withdraw_issue, reason=text)
     issued.run(supplements.withdraw_name, issued.member(2))
-    assert db.read(service.get_inquiry, issued.member(0), inquiry_id=inquiry.id).answer == text
+    assert db.read(get_inquiry, issued.member(0), inquiry_id=inquiry.id).answer == text
     assert db.fetch(letters.get_public_letter, issued.letter.reference).issue.end_reason is None
 
 
@@ -309,7 +308,7 @@ def test_reasons_that_members_are_emailed_cannot_name_an_unnamed_signer(database
     for use_case, arguments in (
         (extend_round, {"deadline": DEADLINE + timedelta(days=1), "shown": DEADLINE}),
         (extend_round, {"deadline": DEADLINE - timedelta(days=1), "shown": DEADLINE, "flexible": True}),
-        (signoffs.cancel_round, {}),
+        (cancel_round, {}),
         (submit_working_copy, {"shown": scenario.round.revision_digest, "confirmation": None}),
         (void_approval, {"signoff_id": signoff_id}),
     ):

@@ -8,7 +8,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import end_participation
 from portal.core.errors import Conflict, UnconfirmedPassagesError, ValidationError
 from portal.core.permissions import Role
 from portal.correspondence.chronology import get_chronology
@@ -19,7 +19,7 @@ from portal.members.registry.membership import set_has_left
 from portal.notifications import mailer, outbox
 from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message, MessageState
-from portal.sending.service import create_letter
+from portal.sending.drafts import create_letter
 from tests.signoffs.requests.helpers import EMAIL, open_vote, send_request
 from tests.signoffs.scenario import CONSENTS
 from tests.support.queued_mail import list_mail
@@ -73,7 +73,7 @@ def test_open_round_emails_signed_and_optionally_unanswered_companies(database, 
     scenario.withdraw(1)
     db.run(set_has_left, staff, member_ids=[ids[2]], has_left=True)
     leaver = replace(scenario.signatories[ids[3]], roles=frozenset({Role.manager, Role.signatory}))
-    db.run(campaigns.end_participation, leaver, campaign_id=scenario.campaign_id, member_id=ids[3])
+    db.run(end_participation, leaver, campaign_id=scenario.campaign_id, member_id=ids[3])
     scenario.sign(4, "decline", reason="No.")
     scenario.sign(5, "abstain")
     assert send(staff, scenario.campaign_id) == 1

@@ -4,9 +4,14 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions
 from portal.core.letter import layouts
 from portal.letters.verification import service as verification
-from portal.works import service as works
+from portal.works.claims.service import settle_claims
+from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.lists.service import replace_rows
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.service import submit_list
 from tests.correspondence.issued_letter import IssuedLetterFixture
 from tests.letters.list_checks import record_check
 from tests.letters.world import open_test_installation
@@ -32,10 +37,10 @@ class PublicLetter(IssuedLetterFixture):
 def submit(scenario, member, *titles):
     member_id = scenario.member_ids[member]
     scope = {"campaign_id": scenario.campaign_id, "member_id": member_id}
-    rows = [works.WorkRow(title, kind=works.WorkKind.book, published="2020") for title in titles]
-    db.run(works.replace_rows, scenario.signatories[member_id], rows=rows, **scope)
-    db.run(works.submit_list, scenario.signatories[member_id], consent="public", **scope)
-    scenario.submissions[member_id] = db.fetch(works.get_latest_submission, scenario.campaign_id, member_id)
+    rows = [WorkRow(title, kind=WorkKind.book, published="2020") for title in titles]
+    db.run(replace_rows, scenario.signatories[member_id], rows=rows, **scope)
+    db.run(submit_list, scenario.signatories[member_id], consent="public", **scope)
+    scenario.submissions[member_id] = db.fetch(get_latest_submission, scenario.campaign_id, member_id)
 
 
 def issue_joint_letter(tmp_path):
@@ -45,9 +50,9 @@ def issue_joint_letter(tmp_path):
     staff, scope = scenario.staff, {"campaign_id": scenario.campaign_id}
     submit(scenario, 0, "Salt Road", "Twin Harbours")
     submit(scenario, 3, "Twin Harbours")
-    db.run(works.settle_claims, staff, reason="Co-published.", **scope)
+    db.run(settle_claims, staff, reason="Co-published.", **scope)
     db.run(record_check, staff, matches={"Salt Road": True}, **scope)
-    options = campaigns.LetterOptions(cites_list=True)
+    options = LetterOptions(cites_list=True)
     db.run(campaigns.set_letter_options, staff, options=options, issuers=scenario.member_ids[:2], **scope)
     return PublicLetter(scenario, open_test_installation(tmp_path / "installation"))
 

@@ -5,6 +5,7 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions
 from portal.core.errors import Conflict, ValidationError
 from portal.drafting import corrections, working_copy
 from portal.drafting.models import Letter
@@ -15,7 +16,7 @@ from portal.letters.issuance import service as issuance
 from portal.letters.register import queries
 from portal.letters.verification import service as verification
 from portal.people import member_merge
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.queries import get_roll
 from portal.status.progress import get_campaign_status
 from tests.application.rows import insert
 from tests.application.small_app import client_of, submit
@@ -26,7 +27,7 @@ from tests.signoffs.scenario import AT, DEADLINE
 
 
 def list_roll_members(scenario):
-    lines = db.read(lambda session, _act: signoffs.get_roll(session, scenario.round.id), scenario.staff)
+    lines = db.read(lambda session, _act: get_roll(session, scenario.round.id), scenario.staff)
     return sorted(scenario.member_ids.index(line.member_id) for line in lines)
 
 
@@ -248,7 +249,7 @@ def test_joint_issuer_keeps_its_public_name_and_is_not_required_in_a_supplement(
     database, make_scenario, tmp_path
 ):
     scenario = make_scenario(4, officers=1)
-    changes = {"options": campaigns.LetterOptions(), "issuers": scenario.member_ids[:1]}
+    changes = {"options": LetterOptions(), "issuers": scenario.member_ids[:1]}
     db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, **changes)
     issued = IssuedLetterFixture(scenario, open_test_installation(tmp_path / "installation"))
     with pytest.raises(Conflict) as caught:

@@ -9,7 +9,8 @@ from flask import Flask
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.correspondence.service import DeliveryChannel, prepare_delivery
+from portal.correspondence.models import DeliveryChannel
+from portal.correspondence.service import prepare_delivery
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
 from tests.correspondence.conftest import (

@@ -9,7 +9,11 @@ from portal import db
 from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound, ValidationError
 from portal.correspondence import service
-from portal.correspondence.service import Assessment, Attachment, DeliveryChannel, MemberAccess
+from portal.correspondence.demand_status import Assessment
+from portal.correspondence.dto import Attachment
+from portal.correspondence.inquiries import answer_inquiry, get_inquiry_exhibits, raise_inquiry
+from portal.correspondence.models import DeliveryChannel, MemberAccess
+from portal.correspondence.visibility import set_member_access
 from tests.correspondence.conftest import AT
 
 FILE = Attachment("file.pdf", digest_bytes(b"file"))
@@ -49,7 +53,7 @@ def test_member_access_setting_controls_visible_deliveries_and_responses(scenari
         assessed=dict.fromkeys((1, 2), Assessment.refused),
         file=FILE,
     )
-    db.run(service.set_member_access, scenario.staff, campaign_id=scenario.campaign_id, sight=access)
+    db.run(set_member_access, scenario.staff, campaign_id=scenario.campaign_id, sight=access)
     for act, expected in ((scenario.one, files), (scenario.staff, [FILE, FILE])):
         (view,) = db.read(
             service.get_correspondence, act, campaign_id=scenario.campaign_id, today=AT.date()
@@ -68,16 +72,12 @@ def test_inquiry_exhibits_and_answer_email_are_withheld_from_other_members(datab
     scenario = make_scenario(6, officers=1)
     author, other, *_ = scenario.signatories.values()
     with pytest.raises(ValidationError):
-        db.run(
-            service.raise_inquiry, author, campaign_id=scenario.campaign_id, text="See.", exhibits=[FILE] * 11
-        )
-    inquiry = db.run(
-        service.raise_inquiry, author, campaign_id=scenario.campaign_id, text="See.", exhibits=[FILE]
-    )
-    assert db.read(service.get_inquiry_exhibits, scenario.staff, inquiry_id=inquiry.id) == {1: FILE}
+        db.run(raise_inquiry, author, campaign_id=scenario.campaign_id, text="See.", exhibits=[FILE] * 11)
+    inquiry = db.run(raise_inquiry, author, campaign_id=scenario.campaign_id, text="See.", exhibits=[FILE])
+    assert db.read(get_inquiry_exhibits, scenario.staff, inquiry_id=inquiry.id) == {1: FILE}
     with pytest.raises(NotFound):
-        db.read(service.get_inquiry_exhibits, other, inquiry_id=inquiry.id)
-    db.run(service.answer_inquiry, scenario.staff, inquiry_id=inquiry.id, answer="Removed.")
+        db.read(get_inquiry_exhibits, other, inquiry_id=inquiry.id)
+    db.run(answer_inquiry, scenario.staff, inquiry_id=inquiry.id, answer="Removed.")
     recipients_query = "SELECT person.id FROM message JOIN person ON email = recipient WHERE template = 'correspondence/answered'"
     with db.get_database().readers() as session:
         assert session.scalars(sa.text(recipients_query)).all() == [author.person_id]

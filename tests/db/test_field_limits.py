@@ -5,16 +5,19 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.letters.register.queries import count_signatories
-from portal.members import service as members
 from portal.members.models import Member
+from portal.members.registry.service import create_member, set_association
 from portal.members.registry.validation import member_row
+from portal.members.seats.service import add_seat
 from portal.sending.signers import Signer
-from portal.signoffs import service as signoffs
+from portal.signoffs.answers.service import submit_signoff
+from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.preconditions import get_current_digests
+from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.sign_on import supporters
 from portal.web.context import current_actor
@@ -54,7 +57,7 @@ def test_letter_is_issued_with_every_field_at_its_limit(app):
     office, installation = create_office(), app.extensions["rensho-house"]
     staff = office.staff
     db.run(
-        members.set_association,
+        set_association,
         staff,
         names={"en": fill("Association "), "ja": fill("協")},
         code="A" * 12,
@@ -62,11 +65,11 @@ def test_letter_is_issued_with_every_field_at_its_limit(app):
         contact=longest_email("o"),
         language="en",
     )
-    member = db.run(members.create_member, staff, row=member_row(LONGEST_MEMBER, weight=1_000_000))
+    member = db.run(create_member, staff, row=member_row(LONGEST_MEMBER, weight=1_000_000))
     name, email = fill("Jane "), longest_email("j")
-    person = db.run(identity.create_person, staff, email=email, name=name, language="en")
+    person = db.run(create_person, staff, email=email, name=name, language="en")
     db.run(
-        members.add_seat,
+        add_seat,
         system_actor(staff.at),
         person_id=person.id,
         member_id=member.id,
@@ -77,7 +80,7 @@ def test_letter_is_issued_with_every_field_at_its_limit(app):
     round_ = office.send(signers, rule="1", message=fill("Please ", 2_000))
     shown = get_current_digests(round_, None)
     db.run(
-        signoffs.submit_signoff,
+        submit_signoff,
         make_actor(Role.signatory, member_id=member.id, person_id=person.id, person_name=name),
         round_id=round_.id,
         decision="approve",
@@ -88,9 +91,9 @@ def test_letter_is_issued_with_every_field_at_its_limit(app):
     texts = {field: fill(f"{field} ") for field in ("location", "name", "title")}
     answer = make_answer(fill("Friends "), shown, email=longest_email("s"), confirmed_at=staff.at, **texts)
     db.run(supporters.accept_answers, staff, round_id=round_.id, answers=[answer])
-    db.run(signoffs.close_round, staff, round_id=round_.id)
+    db.run(close_round, staff, round_id=round_.id)
     digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-    db.run(signoffs.countersign_letter, staff, round_id=round_.id, **digests)
+    db.run(countersign_letter, staff, round_id=round_.id, **digests)
     reserved = db.run(
         issuance.reserve_issue, staff, letter_id=office.letter.id, house=installation, accept_empty_annex=True
     )

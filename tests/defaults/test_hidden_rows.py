@@ -8,16 +8,20 @@ from hypothesis import strategies as st
 
 from portal import db
 from portal.core.errors import ValidationError
-from portal.members import service as members
 from portal.members.people.colleagues import list_colleagues
 from portal.members.people.signers import appoint_signer, get_company_signers
 from portal.members.registry.applying import store_review
-from portal.members.registry.review import Decisions, review_import
+from portal.members.registry.importer import apply_import, plan_import
+from portal.members.registry.review import review_import
+from portal.members.registry.review_companies import Decisions
+from portal.members.registry.service import list_members
 from portal.table_imports.tables.choices import ImportChoices
-from portal.works import service as works
-from portal.works.formats.spreadsheet import WorksImportOptions
-from portal.works.lists.uploads import compare_upload
+from portal.works.fields.work import WorkListing, WorkRow
+from portal.works.formats.spreadsheet import WorksImportOptions, read_works_file
+from portal.works.lists.service import delete_row, get_draft_works, undo_last_change
+from portal.works.lists.uploads import compare_upload, confirm_upload, save_upload
 from portal.works.submissions.reuse import compare_provided_file, submit_for_member
+from portal.works.submissions.service import submit_list
 from tests.signoffs.scenario import build_scenario
 from tests.support.marked_sheets import build_marked_sheet
 from tests.support.member_import import import_members
@@ -60,10 +64,10 @@ def signer(scenario):
 
 def upload_works(session, act, scope, data, **answers):
     """Replace the list with a file, and return each title's listing."""
-    result = works.read_works_file(data, wanted=WorksImportOptions(answers=answers))
-    upload = works.save_upload(session, act, **scope, file_name="works.xlsx", data=data, result=result)
-    works.confirm_upload(session, act, **scope, shown=upload.id)
-    return [(work.title, work.consent) for work in works.get_draft_works(session, act, **scope)]
+    result = read_works_file(data, wanted=WorksImportOptions(answers=answers))
+    upload = save_upload(session, act, **scope, file_name="works.xlsx", data=data, result=result)
+    confirm_upload(session, act, **scope, shown=upload.id)
+    return [(work.title, work.consent) for work in get_draft_works(session, act, **scope)]
 
 
 @EXAMPLES
@@ -113,7 +117,7 @@ def list_people(session, act):
     signers, colleagues = get_company_signers(session, None), list_colleagues(session)
     return {
         member.names["en"]: (signers[member.id].email, {one.email for one in colleagues.get(member.id, ())})
-        for member in members.list_members(session, act)
+        for member in list_members(session, act)
         if member.names["en"] in {"Alder", "Birch", "Cedar"}
     }
 
@@ -141,8 +145,8 @@ def import_by_page(session, act, data):
 
 
 def import_by_program(session, act, data):
-    plan = members.plan_import(session, act, data=data)
-    members.apply_import(session, act, plan=plan, shown=plan.digest)
+    plan = plan_import(session, act, data=data)
+    apply_import(session, act, plan=plan, shown=plan.digest)
     return plan
 
 
@@ -222,9 +226,9 @@ def test_hidden_row_narrows_the_listing_of_its_work(signer, scope, headings, row
 @pytest.mark.variation
 def test_hidden_row_does_not_widen_the_default_of_the_list(signer, scope):
     db.run(upload_works, signer, scope, b"Title\nEbb\nMoon\n")
-    db.run(works.submit_list, signer, **scope, consent="withheld")
+    db.run(submit_list, signer, **scope, consent="withheld")
     rows = [("hidden", "Ebb", "Recipient only"), ("hidden", "Moon", "Recipient only"), ("", "Moon", "")]
-    result = works.read_works_file(build_marked_sheet(["Title", "Listing"], rows))
+    result = read_works_file(build_marked_sheet(["Title", "Listing"], rows))
     compared = db.read(compare_upload, signer, **scope, result=result)
     assert [work.consent for work in compared.pairs.works] == ["withheld", "withheld"]
 
@@ -271,10 +275,8 @@ def test_renamed_work_is_restricted_unless_made_public(signer, scope, heading, k
 
 @pytest.mark.variation
 def test_hidden_row_keeps_a_work_that_staff_provided(scenario, scope):
-    db.run(
-        submit_for_member, scenario.staff, *scope.values(), [works.WorkRow("Tide")], works.WorkListing.public
-    )
-    result = works.read_works_file(build_marked_sheet(["Title"], [("hidden", "Tide"), ("", "Moon")]))
+    db.run(submit_for_member, scenario.staff, *scope.values(), [WorkRow("Tide")], WorkListing.public)
+    result = read_works_file(build_marked_sheet(["Title"], [("hidden", "Tide"), ("", "Moon")]))
     assert [work.title for work in db.fetch(compare_provided_file, *scope.values(), result).rows] == [
         "Tide",
         "Moon",
@@ -283,10 +285,10 @@ def test_hidden_row_keeps_a_work_that_staff_provided(scenario, scope):
 
 @pytest.mark.variation
 @pytest.mark.both_databases
-@pytest.mark.parametrize("drop", [works.undo_last_change, works.delete_row])
+@pytest.mark.parametrize("drop", [undo_last_change, delete_row])
 def test_restriction_outlives_its_row_until_it_is_lifted(signer, scope, drop):
     db.run(upload_works, signer, scope, b"Title,Listing\nTide,Withheld\n")
-    db.run(drop, signer, **scope, shown=1, **({"number": 1} if drop is works.delete_row else {}))
+    db.run(drop, signer, **scope, shown=1, **({"number": 1} if drop is delete_row else {}))
     assert db.run(upload_works, signer, scope, b"Title\nTide\n") == [("Tide", "withheld")]
     for data in (b"Title,Listing\nTide,Public\n", b"Title\nMoon\n"):
         db.run(upload_works, signer, scope, data)

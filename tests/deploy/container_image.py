@@ -17,7 +17,7 @@ from tempfile import TemporaryDirectory
 import pytest
 import yaml
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tests.support.programs import require_program
 
 IMAGE = "localhost/rensho"

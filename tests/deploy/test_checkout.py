@@ -8,14 +8,17 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from portal import config, db
+from portal import db
 from portal.cli import up
+from portal.config.environment import from_environment
+from portal.config.settings import ROOT
 from portal.core.actor import system_actor
 from portal.core.i18n.messages import compile_catalogues
 from portal.core.permissions import Role
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from portal.jobs.queue import enqueue_job
-from portal.members import service as members
+from portal.members.registry.service import set_association
+from portal.members.seats.service import add_seat
 from portal.ops.monitoring.views import hold_requests_until_migrated
 from tests.cli.runner import build_environment
 from tests.identity.pages import small_app
@@ -30,9 +33,9 @@ from tests.support.sessions import client_for
 def test_wsgi_script_runs_up_and_default_url_follows_port(tmp_path, monkeypatch, env, url):
     monkeypatch.setattr(os, "environ", build_environment(RENSHO_DATA=str(tmp_path), **env))
     monkeypatch.setattr(sys, "argv", ["wsgi.py", "--port", "8123"])
-    monkeypatch.setattr(up, "callback", lambda **_: sys.exit(config.from_environment(os.environ).base_url))
+    monkeypatch.setattr(up, "callback", lambda **_: sys.exit(from_environment(os.environ).base_url))
     with pytest.raises(SystemExit, match=url):
-        runpy.run_path(str(config.ROOT / "wsgi.py"), run_name="__main__")
+        runpy.run_path(str(ROOT / "wsgi.py"), run_name="__main__")
 
 
 def test_missing_or_outdated_catalogue_is_compiled(tmp_path):
@@ -72,9 +75,9 @@ def test_api_description_is_served_before_the_database_is_migrated(app, monkeypa
 @pytest.mark.variation
 def test_staff_are_told_when_no_worker_is_running(sqlite_database, tmp_path):
     act = system_actor(datetime.now(UTC))
-    db.run(members.set_association, act, code="FCA", names={"en": "FCA"}, address={}, contact="a@fca.example")
-    person = db.run(identity.create_person, act, email="a@fca.example", name="Aya", language="en")
-    seat = db.run(members.add_seat, act, person_id=person.id, member_id=None, roles=[Role.officer])
+    db.run(set_association, act, code="FCA", names={"en": "FCA"}, address={}, contact="a@fca.example")
+    person = db.run(create_person, act, email="a@fca.example", name="Aya", language="en")
+    seat = db.run(add_seat, act, person_id=person.id, member_id=None, roles=[Role.officer])
     client = client_for(small_app(tmp_path), person.id, seat.id)
     assert "worker is running" not in client.get("/").text
     db.run(lambda session, act: enqueue_job(session, "test", "test", {}, act.at - timedelta(hours=1)), act)
@@ -82,4 +85,4 @@ def test_staff_are_told_when_no_worker_is_running(sqlite_database, tmp_path):
 
 
 def test_git_does_not_convert_line_endings():
-    assert "* -text" in (config.ROOT / ".gitattributes").read_text("utf-8").splitlines()
+    assert "* -text" in (ROOT / ".gitattributes").read_text("utf-8").splitlines()

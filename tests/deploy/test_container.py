@@ -21,8 +21,8 @@ import pyotp
 import pytest
 
 from deploy.loopback import wait_until
-from portal.config import ROOT
 from portal.config.environment import get_public_url
+from portal.config.settings import ROOT
 from tests.deploy.container_image import (
     PLATFORM_IMAGE,
     ImageStore,

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from portal import config
-from portal.config import ROOT
+from portal.config.environment import from_environment
+from portal.config.settings import ROOT
 from portal.config.unknown import SETTING_NAMES, TOOL_VARIABLES, warn_about_unknown_settings
 from tests.deploy.container_image import read_blueprint
 
@@ -81,7 +81,7 @@ def test_render_blueprint_matches_the_image_and_holds_no_address_or_secret(tmp_p
     assert (service["autoDeployTrigger"], service.get("repo")) == ("off", None)
     assert env.pop("START_AS") == "root"
     assert set(env) <= VARIABLE_NAMES - {"RENSHO_BASE_URL", "RENSHO_SECRET_KEY", "RENSHO_BACKUP_PASSPHRASE"}
-    settings = config.from_environment(env | {"RENSHO_DATA": str(tmp_path)})
+    settings = from_environment(env | {"RENSHO_DATA": str(tmp_path)})
     assert settings.trusted_proxies == 3
     assert settings.backup_dir.is_relative_to(image["VOLUME"])
 
@@ -147,7 +147,7 @@ def test_compose_services_get_valid_settings_and_no_admin_passwords(compose, tmp
         assert compose["services"][name]["env_file"] == ".env"  # So that any other setting arrives too.
         visible = (DOTENV | environment).values()
         assert not [key for key in ("ADMIN_PASSWORD", "REPLICATION_PASSWORD") if DOTENV[key] in visible]
-        settings = config.from_environment({**environment, "RENSHO_DATA": str(tmp_path)})
+        settings = from_environment({**environment, "RENSHO_DATA": str(tmp_path)})
     assert settings.secure
     assert settings.trusted_proxies == 1
     assert settings.files_at == "http://bucket:9000/rensho"

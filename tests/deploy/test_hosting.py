@@ -8,7 +8,9 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser
 
-from portal import config, db
+from portal import db
+from portal.config.environment import from_environment
+from portal.config.variables import InvalidSettingError
 from tests.cli.runner import build_environment, run_command
 from tests.identity.pages import small_app
 from tests.support.audit.wishes import Wishes
@@ -85,14 +87,14 @@ def test_invalid_host_or_port_is_named(tmp_path: Path, host, port, error):
 def test_unwritable_data_is_named_with_the_remedy(tmp_path: Path, monkeypatch, name):
     (tmp_path / name).mkdir(exist_ok=True)
     monkeypatch.setattr(os, "access", lambda path, _mode: path != tmp_path / name)  # Root ignores file modes.
-    with pytest.raises(config.InvalidSettingError, match=f"cannot write to {tmp_path / name}: .*chown"):
-        config.from_environment({"RENSHO_DATA": str(tmp_path)})
+    with pytest.raises(InvalidSettingError, match=f"cannot write to {tmp_path / name}: .*chown"):
+        from_environment({"RENSHO_DATA": str(tmp_path)})
 
 
 def test_data_folder_that_cannot_be_created_is_named(tmp_path: Path):
     (tmp_path / "file").touch()
-    with pytest.raises(config.InvalidSettingError, match=r"Not a directory.*RENSHO_DATA"):
-        config.from_environment({"RENSHO_DATA": str(tmp_path / "file/data")})
+    with pytest.raises(InvalidSettingError, match=r"Not a directory.*RENSHO_DATA"):
+        from_environment({"RENSHO_DATA": str(tmp_path / "file/data")})
 
 
 @pytest.mark.variation

@@ -9,7 +9,7 @@ import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
 
@@ -19,7 +19,7 @@ def read_pins(name: str) -> dict[str, str]:
 
 
 def test_each_lock_file_includes_the_smaller_one_at_the_same_versions():
-    base, full, dev = (read_pins(f"requirements{suffix}.txt") for suffix in ("-base", "", "/dev"))
+    base, full, dev = map(read_pins, ("requirements-base.txt", "requirements.txt", "requirements/dev.txt"))
     assert base.items() < full.items() < dev.items()
 
 

@@ -14,7 +14,7 @@ from urllib.request import urlopen
 import pytest
 
 from deploy.loopback import list_child_pids, wait_until
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tests.cli.runner import build_environment
 from tests.support.programs import require_program
 from tests.support.servers import free_port

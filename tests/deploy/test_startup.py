@@ -11,8 +11,9 @@ from portal.audit import log
 from portal.audit.keys import load_or_make_signer, resolve_log_origin
 from portal.audit.recovery import replace_log_key
 from portal.audit.signed_note import NoteError
-from portal.config import InvalidSettingError, from_environment
+from portal.config.environment import from_environment
 from portal.config.unknown import SETTING_NAMES
+from portal.config.variables import InvalidSettingError
 from portal.core.actor import system_actor
 from portal.ops.log_origin import rename_unused_log
 from tests.cli.runner import run_command

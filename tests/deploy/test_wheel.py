@@ -11,7 +11,7 @@ from urllib.request import Request, urlopen
 
 import pytest
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tests.cli.runner import build_environment
 from tests.rehearsal.files import EDITIONS, write_inputs
 from tests.support.servers import free_port, running_server

@@ -4,9 +4,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from portal.document.diff import rebuild_new_text, rebuild_old_text
 from portal.document.merge import list_changed_passages, merge_texts
 from portal.document.plain_text import SourceParser
-from portal.document.redline import rebuild_new_text, rebuild_old_text
 
 BASE = "# Request\n\n## Facts {#facts}\n\nOne.\n\nTwo.\n\nThree.\n\n## Demands {#demands}\n\n1. Stop.\n2. Explain.\n3. Answer.\n"
 

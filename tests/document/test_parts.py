@@ -6,11 +6,12 @@ import pytest
 
 from portal.document import plain_text
 from portal.document.alignment import preserve_block_ids
+from portal.document.diff import DiffKind, rebuild_new_text
 from portal.document.document import MAX_IMAGES
 from portal.document.edits import ChangeKind, TextChange, apply_changes
 from portal.document.merge import merge_texts
 from portal.document.numbering import number_text
-from portal.document.redline import DiffKind, compare_documents, rebuild_new_text
+from portal.document.redline import compare_documents
 from portal.document.validation import find_document_errors
 from portal.drafting.prosemirror import EditorMode, json_to_source, source_to_json
 from portal.signoffs.corrections.classifier import find_flagged_changes

@@ -7,19 +7,17 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from portal.document import diff as text_diff
-from portal.document.document import BlockKind
-from portal.document.plain_text import parse_document
-from portal.document.redline import (
+from portal.document.diff import (
     DiffKind,
     DiffPiece,
-    compare_documents,
     diff_text,
-    group_redline_rows,
     rebuild_new_text,
     rebuild_old_text,
-    render_block_runs,
     split_tokens,
 )
+from portal.document.document import BlockKind
+from portal.document.plain_text import parse_document
+from portal.document.redline import compare_documents, group_redline_rows, render_block_runs
 
 TEXT = st.text(st.sampled_from("ab cd,.。 、会員の著作物0123'é𠮷\n"), max_size=60) | st.text(max_size=40)
 

@@ -25,7 +25,7 @@ from portal.document.validation import find_document_errors
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.letters.pdf.letter import render_letter_pdf
-from portal.notifications import delivery
+from portal.notifications.content.rendering import render_email
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of
 from tests.letters.pdf.test_letter import strip_headers_and_footers
@@ -219,7 +219,7 @@ def test_line_break_in_letter_subject_cannot_inject_email_header() -> None:
         "round_id": "r", "revision_digest": "sha256:0", "member": {}, "reader": "",
     }  # fmt: skip
     mail = SimpleNamespace(base_url="https://portal.association.example", timezone="Asia/Tokyo")
-    subject, text = delivery.render_email("signoffs/opened", "en", context, mail)
+    subject, text = render_email("signoffs/opened", "en", context, mail)
     assert subject.splitlines() == [subject]
     assert "A request Bcc: everybody" in subject  # The line break has become a space.
     assert "<b>%(n)s</b> {{ 7 }}" in text

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from portal import db
 from portal.core.errors import Conflict
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from tests.application.small_app import client_with_new_seat
 from tests.conftest import make_actor
 from tests.drafting.docx.word_editor import WordSimulator
@@ -190,9 +190,7 @@ class Team:
 @pytest.fixture
 def users(app):
     scenario = build_scenario(2)
-    person = db.run(
-        identity.create_person, scenario.staff, name="Ida Quay", email="ida@guild.example", language="en"
-    )
+    person = db.run(create_person, scenario.staff, name="Ida Quay", email="ida@guild.example", language="en")
     return SharedDraft(app, scenario), client_with_new_seat(app, make_actor(*STAFF, person_id=person.id))
 
 

@@ -5,15 +5,18 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import end_participation
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.permissions import Role
-from portal.document.redline import DiffKind, compare_documents
+from portal.document.diff import DiffKind
+from portal.document.redline import compare_documents
 from portal.drafting import read_confirmations, working_copy
 from portal.drafting import service as drafting
 from portal.drafting.models import RevisionKind
 from portal.drafting.working_copy import StaleTextError
-from portal.members import service as members
-from portal.notifications import delivery, mailer
+from portal.members.registry.service import update_association_settings
+from portal.notifications import mailer
+from portal.notifications.content.rendering import render_email
 from tests.conftest import make_actor
 from tests.signoffs.scenario import AT, DUE, EXAMPLE, LATER, build_scenario
 from tests.support.read_confirmations import store_read_confirmation
@@ -96,7 +99,7 @@ def test_publishing_makes_an_immutable_numbered_revision(scenario):
 @pytest.mark.variation
 def test_publishing_emails_the_members_that_take_part(scenario):
     leaver = scenario.signatories[scenario.member_ids[0]]
-    db.run(campaigns.end_participation, leaver, campaign_id=scenario.campaign_id, member_id=leaver.member_id)
+    db.run(end_participation, leaver, campaign_id=scenario.campaign_id, member_id=leaver.member_id)
     view = scenario.publish("Deadline moved.", lambda code, text: text.replace(DUE, LATER))
     messages = db.Base.metadata.tables["message"]
     with db.transaction() as session:
@@ -104,7 +107,7 @@ def test_publishing_emails_the_members_that_take_part(scenario):
             sa.select(messages.c.context).where(messages.c.key.contains(view.id))
         ).all()
     assert {context["member"]["en"] for context in contexts} == {"Company 1, Inc."}
-    subject, text = delivery.render_email("drafting/published", "en", contexts[0], mailer.get_mailer())
+    subject, text = render_email("drafting/published", "en", contexts[0], mailer.get_mailer())
     assert subject.startswith("Revised draft for your comments: ")
     assert "> Deadline moved." in text
     assert f"/drafts/{view.letter_id}/current\n" in text
@@ -280,7 +283,7 @@ def test_a_campaign_without_works_lists_gets_no_reference_to_a_schedule(scenario
 
 
 def test_template_letter_of_a_us_association_has_us_form(scenario):
-    db.run(members.update_association_settings, scenario.staff, choices={"country": "US"}, shown="")
+    db.run(update_association_settings, scenario.staff, choices={"country": "US"}, shown="")
     brief = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).brief
     letter = db.run(drafting.create_letter, scenario.staff, campaign_id=scenario.campaign_id, brief=brief)
     drafts = db.read(working_copy.get_working_copy, scenario.staff, letter_id=letter.id)

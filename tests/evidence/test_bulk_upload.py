@@ -15,7 +15,7 @@ from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.wizard import examples
 from portal.drafting.wizard.service import list_missing_exhibits
 from portal.evidence import service as evidence
-from portal.members import service as members
+from portal.members.registry.service import set_association
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
 from tests.support.scenarios.evidence_files import add, files, scenario
@@ -29,7 +29,7 @@ def compose(scenario, change=lambda brief: brief):
 
     def write(session, act):
         names = {"en": "Fictional Content Alliance", "ja": "架空コンテンツ連合会"}
-        members.set_association(
+        set_association(
             session, system_actor(act.at), names=names, code="FCA", address={}, contact="a@alliance.example"
         )
         brief = change(

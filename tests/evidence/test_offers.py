@@ -25,14 +25,14 @@ from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
 from portal.letters.register.public_text import list_mentioned_ids
 from portal.letters.supplements import start_supplement
-from portal.members.service import add_seat, list_person_seats
+from portal.members.seats.service import add_seat, list_person_seats
 from portal.ops.backup.file_refs import list_required_digests
 from portal.people import member_merge
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.confirmation import UNSEEN, ConfirmationRequiredError, submit_answer
 from portal.signoffs.disclosure.notices import list_unconsented_mentions
 from portal.signoffs.rounds.frame import redact_frame
-from portal.works.service import return_submission
+from portal.works.submissions.review import return_submission
 from tests.application.small_app import client_of, small_app, submit
 from tests.signoffs.requests.helpers import answer, client_with, open_vote, send_request, start_code_session
 from tests.signoffs.scenario import CONSENTS

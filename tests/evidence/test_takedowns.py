@@ -15,10 +15,11 @@ from portal.evidence import service as evidence
 from portal.evidence import takedown_formats, takedowns
 from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
-from portal.works import service as works
 from portal.works.claim_rules import NOT_OURS
+from portal.works.claims.service import answer_claims, list_work_claims, settle_claims
 from portal.works.fields.identifiers import Identifier, IdentifierScheme
 from portal.works.fields.work import WorkKind, WorkListing, WorkRow
+from portal.works.submissions.review import return_submission
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
 from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario, with_urls
@@ -217,15 +218,15 @@ def test_takedown_notice_rejects_works_that_are_disclaimed_or_owned_by_others(da
             build_notice(scenario, scenario.one, submission.id, {exhibit.id: numbers.replace(" ", "\n")})
         return [str(problem.sentence) for problem in error.value.problems]
 
-    claims = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
+    claims = db.read(list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
     owners = {claim.key: [scenario.other.member_id] for claim in claims}
     scope = {"campaign_id": scenario.campaign_id, "reason": "The credits.", "keys": [claims[0].key]}
-    db.run(works.settle_claims, scenario.staff, **scope, owners=owners)
+    db.run(settle_claims, scenario.staff, **scope, owners=owners)
     disclaimer = {"keys": [claims[1].key], "answer": NOT_OURS}
-    db.run(works.answer_claims, scenario.one, **scenario.scope(scenario.one), **disclaimer)
+    db.run(answer_claims, scenario.one, **scenario.scope(scenario.one), **disclaimer)
     assert ["not listed as this company’s work" in message for message in list_errors()] == [True] * 3
     db.run(
-        works.return_submission,
+        return_submission,
         scenario.staff,
         **scenario.scope(scenario.other),
         submission_id=other_submission.id,

@@ -10,20 +10,27 @@ from flask import Flask
 from deploy.loopback import Topology
 from portal import db
 from portal.app import create_app
-from portal.campaigns import service as campaigns
-from portal.config import from_environment
+from portal.campaigns.participation import answer_invitation
+from portal.config.environment import from_environment
 from portal.core.actor import Actor, system_actor
 from portal.core.assurance import Assurance
 from portal.core.permissions import Role
 from portal.drafting.composition.brief import Brief, brief_from_toml
 from portal.drafting.wizard import examples
-from portal.identity import service as identity
+from portal.identity.mfa.demo_authenticator import enrol_demo_authenticator
+from portal.identity.people.service import create_person
 from portal.letters.installation import Installation
-from portal.members import service as members
+from portal.members.dto import SeatView
+from portal.members.registry.service import create_member, update_association_settings
+from portal.members.registry.validation import MemberRow
+from portal.members.seats.service import add_seat, load_seat
 from portal.notifications import mailer
 from portal.rehearsal import scenario
 from portal.rehearsal.inputs import load_example_association
-from portal.signoffs import service as signoffs
+from portal.signoffs.countersigning.service import countersign_letter
+from portal.signoffs.dto import RoundView
+from portal.signoffs.rounds.closing import close_round
+from portal.signoffs.rounds.opening import open_round
 
 WORKS = "作品名,英題,種別,発表年,地域\n夜間飛行{0},Night Flight {0},アニメ映画,2019,JP\n"
 
@@ -74,7 +81,7 @@ def acting(user: SeatedUser) -> Actor:
     """Return an actor for *user*, with a fresh step-up proof."""
     now = datetime.now(UTC)
     return scenario.actor_for_seat(
-        db.read(lambda session, _act: members.load_seat(session, user.seat_id), system_actor(now)), now
+        db.read(lambda session, _act: load_seat(session, user.seat_id), system_actor(now)), now
     )
 
 
@@ -95,7 +102,7 @@ def build_coalition(
     system = system_actor(now - timedelta(days=2))
     scenario.set_up_association(system, installation, load_example_association()["association"])
     if assurance:
-        db.run(members.update_association_settings, system, choices={"assurance": assurance}, shown="")
+        db.run(update_association_settings, system, choices={"assurance": assurance}, shown="")
     roles = [Role.case_manager, Role.counsel, Role.administrator]
     staff = _create_seat(system, None, "staff", roles)
     officer = _create_seat(system, None, "officer", [Role.officer])
@@ -106,11 +113,9 @@ def build_coalition(
         round_ = _open_round(staff, seats[:3], brief, now, installation, works)
         for seat in seats[:3]:
             scenario.approve_round(scenario.actor_for_seat(seat, now), round_.id)
-        db.run(signoffs.close_round, scenario.actor_for_seat(staff, now), round_id=round_.id)
+        db.run(close_round, scenario.actor_for_seat(staff, now), round_id=round_.id)
         digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-        db.run(
-            signoffs.countersign_letter, scenario.actor_for_seat(officer, now), round_id=round_.id, **digests
-        )
+        db.run(countersign_letter, scenario.actor_for_seat(officer, now), round_id=round_.id, **digests)
         letter_ids.append(round_.letter_id)
     vote = _open_round(staff, seats, brief, now, installation, works)
     return Coalition(
@@ -118,13 +123,11 @@ def build_coalition(
     )
 
 
-def _create_seat(act: Actor, member_id: str | None, name: str, roles: Sequence[Role]) -> members.SeatView:
-    person = db.run(
-        identity.create_person, act, email=f"{name}@faults.example", name=f"Person {name}", language="en"
-    )
-    db.run(identity.enrol_demo_authenticator, act, person_id=person.id)
+def _create_seat(act: Actor, member_id: str | None, name: str, roles: Sequence[Role]) -> SeatView:
+    person = db.run(create_person, act, email=f"{name}@faults.example", name=f"Person {name}", language="en")
+    db.run(enrol_demo_authenticator, act, person_id=person.id)
     return db.run(
-        members.add_seat,
+        add_seat,
         act,
         person_id=person.id,
         member_id=member_id,
@@ -134,26 +137,26 @@ def _create_seat(act: Actor, member_id: str | None, name: str, roles: Sequence[R
     )
 
 
-def _create_company(staff: Actor, number: int) -> members.SeatView:
-    row = members.MemberRow(
+def _create_company(staff: Actor, number: int) -> SeatView:
+    row = MemberRow(
         names={"en": f"Company {number}, Inc.", "ja": f"株式会社第{number}社"},
         reading="ダイ",
         category="anime",
         slug=f"company-{number}",
         contact_email=f"legal{number}@faults.example",
     )
-    member = db.run(members.create_member, staff, row=row)
+    member = db.run(create_member, staff, row=row)
     return _create_seat(staff, member.id, f"signatory{number}", [Role.signatory, Role.contributor])
 
 
 def _open_round(
-    staff: members.SeatView,
-    seats: Sequence[members.SeatView],
+    staff: SeatView,
+    seats: Sequence[SeatView],
     brief: Brief,
     now: datetime,
     installation: Installation,
     works: Callable[[int], str],
-) -> signoffs.RoundView:
+) -> RoundView:
     """Create a campaign of these companies with their works, and open a round on its draft."""
     act = scenario.actor_for_seat(staff, now - timedelta(hours=1))
     member_ids = [seat.member_id for seat in seats if seat.member_id]
@@ -162,11 +165,11 @@ def _open_round(
     for number, seat in enumerate(seats):
         own = scenario.actor_for_seat(seat, now - timedelta(hours=1))
         assert seat.member_id
-        db.run(campaigns.answer_invitation, own, campaign_id=campaign.id, member_id=seat.member_id, join=True)
+        db.run(answer_invitation, own, campaign_id=campaign.id, member_id=seat.member_id, join=True)
         scenario.submit_works_file(own, campaign.id, works(number).encode(), "works.csv")
     revision = scenario.publish_draft(act, campaign.id, brief, "First.")
     return db.run(
-        signoffs.open_round,
+        open_round,
         act,
         letter_id=revision.letter_id,
         rule={"kind": "share", "at_least": "2/3", "of": "roll", "by": "members"},
@@ -174,5 +177,5 @@ def _open_round(
     )
 
 
-def _to_user(seat: members.SeatView) -> SeatedUser:
+def _to_user(seat: SeatView) -> SeatedUser:
     return SeatedUser(seat.email, seat.person_id, seat.id)

@@ -18,7 +18,7 @@ from flask import Flask
 
 from deploy.loopback import Topology, list_child_pids
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation
 from portal.core.ids import new_id
 from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.wizard import examples
@@ -94,9 +94,7 @@ def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:
     member, staff = acting(coalition.signatories[1]), acting(coalition.staff)
     brief = brief_from_toml(examples.load_example_brief("brief.toml", staff.at.date()).encode(), "brief.toml")
     campaign_id = scenario.set_up_campaign(staff, brief, [str(member.member_id)], "alphabetical").id
-    db.run(
-        campaigns.answer_invitation, member, campaign_id=campaign_id, member_id=member.member_id, join=True
-    )
+    db.run(answer_invitation, member, campaign_id=campaign_id, member_id=member.member_id, join=True)
     meter.of(
         f"a list of {TITLES:,} works",
         1,

@@ -24,7 +24,7 @@ from flask import Flask
 
 from portal import db
 from portal.app import create_app
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.ids import new_id
 from tests.support.programs import require_program
 from tests.support.servers import free_port, running_portal

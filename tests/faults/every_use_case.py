@@ -24,7 +24,7 @@ import pytest
 from flask import has_request_context
 
 from portal import db
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.errors import PortalError
 from portal.db import transactions
 from tests.faults.failure_injection import DATABASE_ERRORS, fail, intercept_statements

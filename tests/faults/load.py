@@ -26,7 +26,7 @@ from urllib.request import urlopen
 
 from deploy.loopback import Topology, find_program, wait_until
 from portal import db
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.actor import system_actor
 from portal.notifications import outbox
 from tests.faults.clients import Browser, hidden_fields

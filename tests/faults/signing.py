@@ -17,7 +17,7 @@ from queue import Empty, SimpleQueue
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.ids import new_id
-from portal.members import service as members
+from portal.members.registry.service import get_association, set_association
 from tests.faults.clients import Browser, PortalResponse, Unacknowledged, cookie_for, hidden_fields
 from tests.faults.workload import SimulatedUsers
 from tests.signoffs.rounds.review_form import read_review_form
@@ -57,9 +57,9 @@ class Mailboxes:
 def use_standard_assurance() -> None:
     """Let companies sign later letters with an emailed code."""
     system = system_actor(datetime.now(UTC))
-    association = db.read(lambda session, _act: members.get_association(session), system)
+    association = db.read(lambda session, _act: get_association(session), system)
     db.run(
-        members.set_association,
+        set_association,
         system,
         names=association.names,
         code=association.code,

@@ -14,9 +14,9 @@ from portal import db
 from portal.api.webhooks import delivery
 from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
-from portal.identity import service as identity
 from portal.identity.sso import discovery
 from portal.identity.sso.errors import OidcError
+from portal.identity.sso.providers import SsoConfig
 from portal.jobs.worker import Worker
 from portal.letters.seal import timestamps
 from portal.letters.seal.timestamps import TimestampAuthority, TimestampError
@@ -24,7 +24,8 @@ from portal.lib import http_client
 from portal.lib.storage import s3 as buckets
 from portal.lib.storage.backend import StorageUnavailableError
 from portal.lib.storage.store import FileStore
-from portal.notifications.delivery import SmtpMailer, deliver_due
+from portal.notifications.delivery import deliver_due
+from portal.notifications.smtp.transport import SmtpMailer
 from tests.api.webhooks.test_delivery import KEY, accepts, receiver, registered, write
 from tests.faults.fault_proxy import FAILURES, FaultProxy
 from tests.identity.sso import mock_provider
@@ -147,9 +148,7 @@ class SignIn(ExternalService):
 
     def start(self, port):
         self.server.issuer = f"https://localhost:{port}"
-        self.world = SsoWorld(
-            self.server, identity.SsoConfig("http://localhost:8000", "k" * 40, REACH)
-        ).fill()
+        self.world = SsoWorld(self.server, SsoConfig("http://localhost:8000", "k" * 40, REACH)).fill()
 
     def prepare(self):
         self.callback = self.server.authorize(self.world.begin())

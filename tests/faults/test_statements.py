@@ -16,7 +16,10 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.letters.issuance import service as issuance
-from portal.signoffs import service as signoffs
+from portal.signoffs.answers.service import submit_signoff
+from portal.signoffs.countersigning.service import countersign_letter
+from portal.signoffs.rounds.closing import close_round
+from portal.signoffs.rounds.opening import open_round
 from tests.conftest import _postgres
 from tests.faults import disks, routes
 from tests.faults.every_use_case import KINDS, FaultInjector, Ledger, use_cases
@@ -45,7 +48,7 @@ def test_use_cases_from_vote_to_issue_are_atomic_when_any_statement_fails(
 
         scenario.round = run_with_failures(
             "open a vote",
-            signoffs.open_round,
+            open_round,
             staff,
             letter_id=scenario.letter_id,
             rule="1/2",
@@ -54,7 +57,7 @@ def test_use_cases_from_vote_to_issue_are_atomic_when_any_statement_fails(
         for member in scenario.member_ids[:1]:
             run_with_failures(
                 "sign off",
-                signoffs.submit_signoff,
+                submit_signoff,
                 scenario.signatories[member],
                 round_id=scenario.round.id,
                 decision="approve",
@@ -62,16 +65,14 @@ def test_use_cases_from_vote_to_issue_are_atomic_when_any_statement_fails(
                 key=new_id(),
                 consents=CONSENTS,
             )
-        scenario.round = run_with_failures(
-            "close signing", signoffs.close_round, staff, round_id=scenario.round.id
-        )
+        scenario.round = run_with_failures("close signing", close_round, staff, round_id=scenario.round.id)
         digests = {
             "revision_digest": scenario.round.revision_digest,
             "frame_digest": scenario.round.frame_digest,
         }
         run_with_failures(
             "countersign",
-            signoffs.countersign_letter,
+            countersign_letter,
             scenario.officers[0],
             round_id=scenario.round.id,
             **digests,

@@ -7,7 +7,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import Actor
-from portal.identity import service as identity
+from portal.identity.people import service as people
 from tests.fuzz.restore import create_restore_point
 
 pytestmark = [pytest.mark.variation, pytest.mark.both_databases]
@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.variation, pytest.mark.both_databases]
 
 def test_restore_point_detects_and_undoes_writes(database: db.Database, staff: Actor) -> None:
     def create_person(name: str) -> None:
-        db.run(identity.create_person, staff, email=f"{name}@company.example", name=name, language="en")
+        db.run(people.create_person, staff, email=f"{name}@company.example", name=name, language="en")
 
     def read_all_rows() -> dict[str, list[str]]:
         return {name: sorted(map(repr, restore_point.rows(f'SELECT * FROM "{name}"'))) for name in tables}

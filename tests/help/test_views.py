@@ -5,7 +5,7 @@ import re
 import pytest
 from babel.messages.pofile import read_po
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.permissions import POLICY, Permission, Role
 from portal.help import glossary, markdown, permission_labels
 from portal.members.dto import ROLE_LABELS

@@ -17,7 +17,7 @@ from portal.document.document import Document
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.home import letter_list
 from portal.home.views import index as home
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import abandon_letter
 from tests.application.html_checks import page, text_of
 from tests.bench.query_counter import count_queries
 from tests.correspondence.conftest import app_and_letter
@@ -62,7 +62,7 @@ def test_discarded_letter_is_not_listed_and_queries_are_bounded_by_page(app, mon
         list_rows(staff)
     _, letter_id = db.run(create_test_campaign, scenario.staff, member_ids=[])
     assert "page=2" in staff.get("/").text
-    db.run(signoffs.abandon_letter, scenario.staff, letter_id=letter_id)
+    db.run(abandon_letter, scenario.staff, letter_id=letter_id)
     with count_queries() as two_letters:
         [first] = list_rows(staff)
     assert "Discarded" not in first

@@ -5,8 +5,8 @@ import re
 import pytest
 
 from portal import db
-from portal.campaigns import service as campaigns
 from portal.campaigns.models import Participation
+from portal.campaigns.participation import has_joined
 from portal.members.models import Member
 from portal.signoffs.requests.models import SignatureRequest
 from tests.application.small_app import submit
@@ -31,11 +31,11 @@ def test_invited_company_reads_the_draft_and_joins_by_commenting(app, draft, ass
     client, path = member_client(app, draft), f"/drafts/{draft.letter_id}/current"
     assert f'href="{path}">Read draft' in client.get("/").text
     page = client.get(path).text
-    assert not db.fetch(campaigns.has_joined, draft.campaign_id, draft.member_ids[0])
+    assert not db.fetch(has_joined, draft.campaign_id, draft.member_ids[0])
     fields = hidden_fields(page) | {"task": "comment", "comment": "Please say when.", "part": ""}
     response = client.post(path, data=fields, follow_redirects=True)
     assert "Please say when." in response.text
-    assert db.fetch(campaigns.has_joined, draft.campaign_id, draft.member_ids[0])
+    assert db.fetch(has_joined, draft.campaign_id, draft.member_ids[0])
 
 
 @pytest.mark.parametrize("state", ["declined", "left"])

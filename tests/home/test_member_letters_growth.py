@@ -6,12 +6,13 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.drafting.imports.reader import import_text
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from portal.letters.issuance import service as issuance
-from portal.members import service as members
-from portal.sending import service as sending
+from portal.members.seats.service import add_seat
+from portal.sending.drafts import create_letter
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import mailbox
+from portal.signoffs.rounds.closing import close_round
 from tests.sending.conftest import app, office
 from tests.sending.link_visitor import JANE, Visitor, circulate
 from tests.signoffs.requests.helpers import anonymous_actor, client_with
@@ -31,7 +32,7 @@ LABELS = {
 
 def add_letter(app, office, stage, signer):
     letter = {"addressee": {"names": {"en": "Ministry"}}, "imported": import_text(LETTER, markdown=True)}
-    office.letter = db.run(sending.create_letter, office.staff, collects_works=stage != "issued", **letter)
+    office.letter = db.run(create_letter, office.staff, collects_works=stage != "issued", **letter)
     if stage == "comments":
         circulate(office, LINE)
         return
@@ -44,7 +45,7 @@ def add_letter(app, office, stage, signer):
     visitor.press("Approve and sign", title="Counsel", naming="public", works_titles="Paper Moon")
     if stage == "issued":
         if db.read(signoffs.get_round, office.staff, round_id=view.id).state == "open":
-            db.run(signoffs.close_round, office.staff, round_id=view.id)
+            db.run(close_round, office.staff, round_id=view.id)
         house = app.extensions["rensho-house"]
         digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
         issue = db.run(
@@ -59,9 +60,9 @@ def add_letter(app, office, stage, signer):
 
 
 def add_user(session, act, member_id):
-    person = identity.create_person(session, act, email="kim@acme.example", name="Kim Oh", language="en")
+    person = create_person(session, act, email="kim@acme.example", name="Kim Oh", language="en")
     roles = [Role.signatory]
-    members.add_seat(session, act, person_id=person.id, member_id=member_id, roles=roles, authority="CEO")
+    add_seat(session, act, person_id=person.id, member_id=member_id, roles=roles, authority="CEO")
     return person.id
 
 

@@ -18,14 +18,18 @@ from portal.core.normalization import build_search_text
 from portal.core.permissions import Role
 from portal.home import search
 from portal.home.search import SearchKind
-from portal.identity import service as identity
-from portal.members import service as members
-from portal.signoffs.quorum.evaluation import parse_rule
-from portal.signoffs.quorum.rules import NO_MINIMUM
-from portal.works import service as works
+from portal.identity.people.service import create_person, edit_account
+from portal.members.registry import service as registry
+from portal.members.registry.validation import member_row
+from portal.members.seats.service import add_seat, list_person_seats
+from portal.signoffs.quorum.rules import NO_MINIMUM, parse_rule
 from portal.works.fields.identifiers import Identifier, IdentifierScheme
 from portal.works.fields.work import WorkRow
+from portal.works.lists.service import replace_rows
 from portal.works.search import service as works_search
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.review import return_submission
+from portal.works.submissions.service import submit_list
 from tests.application.html_checks import page, text_of
 from tests.application.rows import insert
 from tests.conftest import make_actor
@@ -53,11 +57,11 @@ class SearchData:
 
 def create_user(member_id: str | None, name: str, *roles: Role) -> Actor:
     created = db.run(
-        identity.create_person, system_actor(AT), email=f"{new_alphabetic_id()}@{'mine' if OWN in name else 'other'}.example",
+        create_person, system_actor(AT), email=f"{new_alphabetic_id()}@{'mine' if OWN in name else 'other'}.example",
         name=name, language="en",
     )  # fmt: skip
     db.run(
-        members.add_seat,
+        add_seat,
         system_actor(AT),
         person_id=created.id,
         member_id=member_id,
@@ -68,10 +72,10 @@ def create_user(member_id: str | None, name: str, *roles: Role) -> Actor:
 
 
 def create_member(name: str, kana: str, slug: str) -> str:
-    row = members.member_row(
+    row = member_row(
         {"name_en": f"{slug} Inc.", "name_ja": name, "name_kana": kana, "slug": slug, "category": "games"}
     )
-    return db.run(members.create_member, system_actor(AT), row=row).id
+    return db.run(registry.create_member, system_actor(AT), row=row).id
 
 
 def create_search_data() -> SearchData:
@@ -181,8 +185,8 @@ def create_search_data() -> SearchData:
             ),
             WorkRow("無題"),
         ]
-        db.run(works.replace_rows, act, **target, rows=work_rows)
-        db.run(works.submit_list, act, **target, consent="public")
+        db.run(replace_rows, act, **target, rows=work_rows)
+        db.run(submit_list, act, **target, consent="public")
     return SearchData(
         scenario.staff, mine, other, scenario.campaign_id, ids["hidden"], ids["letter"], ids["issue"]
     )
@@ -284,34 +288,34 @@ def test_works_are_found_by_identifier_with_or_without_hyphens(data, query):
 @pytest.mark.variation
 def test_search_finds_submitted_works_for_staff_and_draft_works_for_members(data):
     target = {"campaign_id": data.campaign_id, "member_id": data.mine.member_id}
-    latest = db.read(lambda s, _a: works.get_latest_submission(s, **target), data.staff)
-    db.run(works.return_submission, data.staff, **target, submission_id=latest.id, reason="Mend it.")
-    db.run(works.replace_rows, data.mine, **target, rows=[WorkRow("新しい題")])
+    latest = db.read(lambda s, _a: get_latest_submission(s, **target), data.staff)
+    db.run(return_submission, data.staff, **target, submission_id=latest.id, reason="Mend it.")
+    db.run(replace_rows, data.mine, **target, rows=[WorkRow("新しい題")])
     assert count_hits(data.staff, "新しい題") == {}
     assert count_hits(data.mine, "新しい題") == {"works": 1}
     assert count_hits(data.mine, f"{OWN}物語") == {}
     assert count_hits(data.staff, f"{OWN}物語") == {"works": 1}
-    db.run(works.submit_list, data.mine, **target, consent="public")
+    db.run(submit_list, data.mine, **target, consent="public")
     assert count_hits(data.staff, "新しい題") == {"works": 1}
     assert count_hits(data.staff, f"{OWN}物語") == {}, "superseded submissions are not searched"
 
 
 def test_renamed_user_is_found_only_by_new_name(data):
-    db.run(identity.edit_account, data.mine, name="渡邊 四郎", language="ja")
+    db.run(edit_account, data.mine, name="渡邊 四郎", language="ja")
     assert count_hits(data.staff, "渡辺") == {"people": 1}
     assert count_hits(data.staff, f"{OWN} 一郎") == {}
 
 
 def test_search_ranks_closest_match_first_and_paginates_all_hits(data, monkeypatch):
     target = {"campaign_id": data.campaign_id, "member_id": data.other.member_id}
-    latest = db.read(lambda s, _a: works.get_latest_submission(s, **target), data.staff)
-    db.run(works.return_submission, data.staff, **target, submission_id=latest.id, reason="More.")
+    latest = db.read(lambda s, _a: get_latest_submission(s, **target), data.staff)
+    db.run(return_submission, data.staff, **target, submission_id=latest.id, reason="More.")
     many = [WorkRow(f"第{n}話 海の灯台", reading="ウミ") for n in range(1, 46)] + [
         WorkRow("灯台"),
         WorkRow("灯台守"),
     ]
-    db.run(works.replace_rows, data.other, **target, rows=many)
-    db.run(works.submit_list, data.other, **target, consent="public")
+    db.run(replace_rows, data.other, **target, rows=many)
+    db.run(submit_list, data.other, **target, consent="public")
     for act in (data.staff, data.other):
         group = db.read(search.search_all, act, text="灯台").groups[0]
         assert (group.found, group.more, len(group.hits)) == (47, False, search.RESULTS_PER_KIND)
@@ -390,7 +394,7 @@ def web_data(app) -> SearchData:
 
 def client_for_actor(app: Flask, act: Actor):
     """Return a signed-in client for an actor who already has a seat."""
-    seats = db.read(lambda s, _a: members.list_person_seats(s, act.person_id), act)
+    seats = db.read(lambda s, _a: list_person_seats(s, act.person_id), act)
     return client_for(app, act.person_id, seats[0].id)
 
 

@@ -15,11 +15,12 @@ from portal import db
 from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
-from portal.identity import service as identity
+from portal.identity.login.password_reset import JOB, send_reset_link
 from portal.identity.models import Person
+from portal.identity.people.service import create_person
 from portal.jobs.worker import Worker
-from portal.members import service as members
 from portal.members.models import Seat
+from portal.members.seats.service import add_seat
 from portal.notifications import mailer
 from portal.notifications.models import Message
 from tests.conftest import make_actor
@@ -38,14 +39,14 @@ def make_account(
     email: str = "aya@mizuki.example", name: str = "水城 彩", password: str | None = PASSWORD
 ) -> Any:
     return db.run(
-        identity.create_person, make_system_actor(), email=email, name=name, language="en", password=password
+        create_person, make_system_actor(), email=email, name=name, language="en", password=password
     )
 
 
 def make_staff_account(email: str, *roles: Role) -> tuple[Any, Any]:
     """Create a staff user with these roles and return the person and the seat."""
     user = make_account(email, email.partition("@")[0])
-    return user, db.run(members.add_seat, make_system_actor(), person_id=user.id, member_id=None, roles=roles)
+    return user, db.run(add_seat, make_system_actor(), person_id=user.id, member_id=None, roles=roles)
 
 
 def make_stepped_up_actor(who: Any, *roles: Role, at: datetime | None = None) -> Actor:
@@ -82,12 +83,10 @@ def list_identity_mails(template: str | None = None) -> list[RenderedMail]:
     for to, name, language, context, secret in db.read(find, make_system_actor()):
         if not name.startswith("identity/") or template not in {None, name.removeprefix("identity/")}:
             continue
-        from portal.notifications import delivery
+        from portal.notifications.content.rendering import render_email
 
         secret_context = mailer.get_mailer().decrypt(secret) if secret else {"path": ""}
-        subject, text = delivery.render_email(
-            name, language, {**context, **secret_context}, mailer.get_mailer()
-        )
+        subject, text = render_email(name, language, {**context, **secret_context}, mailer.get_mailer())
         rendered.append(
             RenderedMail(to, name.removeprefix("identity/"), subject, text, secret_context["path"])
         )
@@ -99,14 +98,12 @@ def run_reset_jobs(at: datetime | None = None) -> None:
     from portal.jobs.models import Job, JobState
 
     def due(session, _act):
-        rows = session.scalars(
-            sa.select(Job).where(Job.kind == identity.RESET_JOB, Job.state == JobState.ready)
-        )
+        rows = session.scalars(sa.select(Job).where(Job.kind == JOB, Job.state == JobState.ready))
         return [(row.id, row.payload) for row in rows]
 
     act = system_actor(at or datetime.now(UTC))
     for job_id, payload in db.read(due, act):
-        identity.send_reset_link(act, payload)
+        send_reset_link(act, payload)
         db.run(
             lambda s, _a, i=job_id: s.execute(sa.update(Job).where(Job.id == i).values(state=JobState.done)),
             act,

@@ -12,10 +12,11 @@ from pathlib import Path
 from flask import Flask
 from flask.testing import FlaskClient
 
-from portal import config, db
+from portal import db
+from portal.config.environment import from_environment
 from portal.core.actor import system_actor
-from portal.identity import service as identity
 from portal.identity.mfa import totp
+from portal.identity.people.service import find_person
 from tests.application.small_app import create_app_on
 from tests.letters.world import SECRET, get_shared_keys
 from tests.support.sessions import bypass_step_up, ensure_authenticator, next_code
@@ -29,7 +30,7 @@ def small_app(folder: Path, **changes) -> Flask:
     folder.mkdir(exist_ok=True)
     shutil.copytree(get_shared_keys(), folder / "keys", dirs_exist_ok=True)
     settings = replace(
-        config.from_environment({"RENSHO_DATA": str(folder)}),
+        from_environment({"RENSHO_DATA": str(folder)}),
         database_url=database.url,
         secret_key=SECRET,
         **changes,
@@ -123,9 +124,7 @@ class Browser:
 
     def sign_in(self, email: str, password: str) -> None:
         """Sign in with the password and a TOTP code, enrolling an authenticator app if necessary."""
-        person = db.read(
-            lambda session, _act: identity.find_person(session, email), system_actor(datetime.now(UTC))
-        )
+        person = db.read(lambda session, _act: find_person(session, email), system_actor(datetime.now(UTC)))
         assert person is not None
         ensure_authenticator(person.id)
         page = self.post("/sign-in", 200, email=email, password=password)

@@ -11,10 +11,13 @@ from portal.core.actor import system_actor
 from portal.core.errors import NotFound, RateLimitExceeded, StepUpRequiredError
 from portal.core.permissions import Role
 from portal.identity import accounts
-from portal.identity import service as identity
 from portal.identity.login import password_reset
 from portal.identity.models import Challenge, Person
-from portal.members import service as members
+from portal.identity.people.activity import account_events
+from portal.identity.people.service import find_person
+from portal.members.invitations.answers import read_invitation
+from portal.members.invitations.service import create_first_administrator, invite_person, list_invitations
+from portal.members.seats.service import add_seat, end_seat, grant_roles
 from tests.conftest import make_actor
 from tests.identity.accounts import (
     NEW_PASSWORD,
@@ -39,9 +42,7 @@ OTHER = "aya@yamazaki.example"
 def user(database):
     """A user with a seat at a member, because actions that need a step-up also need a seat."""
     account, member = make_account(), make_member()
-    db.run(
-        members.add_seat, make_system_actor(), person_id=account.id, member_id=member.id, roles=[Role.viewer]
-    )
+    db.run(add_seat, make_system_actor(), person_id=account.id, member_id=member.id, roles=[Role.viewer])
     return account
 
 
@@ -89,7 +90,7 @@ def test_email_change_is_confirmed_by_link_and_notifies_old_address(app, browser
     assert "/sign-in" in other_browser.where("/account")
     Browser(app).post("/sign-in", 422, email=EMAIL, password=PASSWORD)
     Browser(app).sign_in(OTHER, PASSWORD)
-    person = db.read(lambda s, _a: identity.find_person(s, OTHER), make_system_actor())
+    person = db.read(lambda s, _a: find_person(s, OTHER), make_system_actor())
     assert person.email == OTHER
 
 
@@ -111,7 +112,7 @@ def test_email_change_link_works_only_for_signed_in_requester(app, browser):
     eve.sign_in("eve@yamazaki.example", PASSWORD)
     eve.get(link, 404)
     assert eve.client.post(link, data={"csrf_token": eve.token("/account")}).status_code == 404
-    assert db.read(lambda s, _a: identity.find_person(s, EMAIL), make_system_actor()) is not None
+    assert db.read(lambda s, _a: find_person(s, EMAIL), make_system_actor()) is not None
 
 
 @pytest.mark.variation
@@ -133,10 +134,10 @@ def test_email_change_link_expires(browser, user):
     for age, is_valid in ((timedelta(minutes=59), True), (accounts.EMAIL_LINK_LIFETIME, False)):
         act = make_actor(person_id=user.id, at=created_at + age)
         if is_valid:
-            assert db.read(identity.read_pending_email, act, token=token) == OTHER
+            assert db.read(accounts.read_pending_email, act, token=token) == OTHER
         else:
             with pytest.raises(NotFound):
-                db.read(identity.read_pending_email, act, token=token)
+                db.read(accounts.read_pending_email, act, token=token)
 
 
 @pytest.mark.variation
@@ -163,7 +164,7 @@ def test_email_change_is_rejected_if_address_was_taken_meanwhile(app, browser):
     link = request_email_change(browser)
     make_account(OTHER, "Somebody")
     assert "Another account" in browser.post(link, 422)
-    assert db.read(lambda s, _a: identity.find_person(s, EMAIL), make_system_actor()) is not None
+    assert db.read(lambda s, _a: find_person(s, EMAIL), make_system_actor()) is not None
 
 
 @pytest.mark.variation
@@ -192,19 +193,19 @@ def test_change_to_invalid_or_current_email_address_sends_no_email(browser, bad)
 def test_email_change_is_rate_limited_and_requires_step_up(user):
     for number in range(5):
         db.run(
-            identity.request_email_change,
+            accounts.request_email_change,
             make_stepped_up_actor(user, Role.viewer),
             email=f"a{number}@yamazaki.example",
         )
     with pytest.raises(RateLimitExceeded):
         db.run(
-            identity.request_email_change,
+            accounts.request_email_change,
             make_stepped_up_actor(user, Role.viewer),
             email="b@yamazaki.example",
         )
     with pytest.raises(StepUpRequiredError):
         db.run(
-            identity.request_email_change, make_actor(Role.viewer, person_id=user.id, proof=None), email=OTHER
+            accounts.request_email_change, make_actor(Role.viewer, person_id=user.id, proof=None), email=OTHER
         )
 
 
@@ -245,10 +246,10 @@ def test_user_is_notified_when_seat_is_added_changed_or_ended(user):
     member = make_member("b", "Kaze Ltd.", "", "")
     boss = make_account("boss@alliance.example", "Boss")
     act = make_stepped_up_actor(boss, Role.administrator, Role.case_manager)
-    seat = db.run(members.add_seat, act, person_id=user.id, member_id=member.id, roles=[Role.viewer])
-    db.run(members.grant_roles, act, seat_id=seat.id, roles=[Role.viewer], title={"en": "Clerk"})
-    db.run(members.grant_roles, act, seat_id=seat.id, roles=[Role.contributor])
-    db.run(members.end_seat, act, seat_id=seat.id)
+    seat = db.run(add_seat, act, person_id=user.id, member_id=member.id, roles=[Role.viewer])
+    db.run(grant_roles, act, seat_id=seat.id, roles=[Role.viewer], title={"en": "Clerk"})
+    db.run(grant_roles, act, seat_id=seat.id, roles=[Role.contributor])
+    db.run(end_seat, act, seat_id=seat.id)
     mails = list_identity_mails("seat")
     assert [mail.subject for mail in mails] == [
         "You have been added as a user",
@@ -256,7 +257,7 @@ def test_user_is_notified_when_seat_is_added_changed_or_ended(user):
         "Your access has been removed",
     ]
     assert all("Kaze Ltd." in mail.text for mail in mails)
-    kinds = [event.kind.value for event in db.read(identity.account_events, make_actor(person_id=user.id))]
+    kinds = [event.kind.value for event in db.read(account_events, make_actor(person_id=user.id))]
     assert kinds[:3] == ["seat_ended", "seat_changed", "seat_given"]
 
 
@@ -295,12 +296,10 @@ def test_invitation_does_not_reveal_existing_account_to_manager(user, tmp_path):
     act = make_actor(Role.manager, person_id=boss.id, member_id=member.id)
     views = []
     for email in (EMAIL, "bob@mizuki.example"):
-        sent = db.run(
-            members.invite_person, act, email=email, name="X", roles=[Role.viewer], member_id=member.id
-        )
+        sent = db.run(invite_person, act, email=email, name="X", roles=[Role.viewer], member_id=member.id)
         (listed,) = [
             invitation
-            for invitation in db.read(members.list_invitations, act, member_id=member.id)
+            for invitation in db.read(list_invitations, act, member_id=member.id)
             if invitation.email == email
         ]
         for invitation in (sent, listed):
@@ -313,16 +312,16 @@ def test_invitation_does_not_reveal_existing_account_to_manager(user, tmp_path):
 @pytest.mark.variation
 def test_invitation_page_asks_existing_user_to_sign_in(user, tmp_path):
     app = small_app(tmp_path)
-    token = db.run(members.create_first_administrator, make_system_actor(), email=EMAIL, name="Aya")
-    assert db.read(members.read_invitation, make_system_actor(), token=token).has_account
+    token = db.run(create_first_administrator, make_system_actor(), email=EMAIL, name="Aya")
+    assert db.read(read_invitation, make_system_actor(), token=token).has_account
     assert "Sign in to accept" in Browser(app).get(f"/invitation/{token}")
 
 
 @pytest.mark.variation
 def test_disabling_account_invalidates_email_change_link(app, browser, user):
     link = request_email_change(browser)
-    db.run(identity.disable_account, make_system_actor(), person_id=user.id)
-    db.run(identity.enable_account, make_system_actor(), person_id=user.id)
+    db.run(accounts.disable_account, make_system_actor(), person_id=user.id)
+    db.run(accounts.enable_account, make_system_actor(), person_id=user.id)
     new_browser = Browser(app)
     new_browser.sign_in(EMAIL, PASSWORD)
     new_browser.get(link, 404)
@@ -330,7 +329,7 @@ def test_disabling_account_invalidates_email_change_link(app, browser, user):
 
 @pytest.mark.variation
 def test_repeated_reset_job_sends_one_email(app, user):
-    identity.request_password_reset(make_actor(person_id=None), email=EMAIL)
+    password_reset.request_password_reset(make_actor(person_id=None), email=EMAIL)
     payload = db.read(
         lambda s, _a: s.execute(sa.text("SELECT payload FROM job WHERE kind = 'identity.reset'")).scalar(),
         make_system_actor(),
@@ -338,7 +337,7 @@ def test_repeated_reset_job_sends_one_email(app, user):
     import json
 
     for _ in range(2):
-        identity.send_reset_link(
+        password_reset.send_reset_link(
             system_actor(datetime.now(UTC)), json.loads(payload) if isinstance(payload, str) else payload
         )
     assert len(list_identity_mails("reset")) == 1

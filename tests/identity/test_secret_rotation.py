@@ -6,12 +6,12 @@ from dataclasses import replace
 import pytest
 import sqlalchemy as sa
 
-from portal import config, db
+from portal import db
 from portal.api.models import WebhookEndpoint
 from portal.api.webhooks import service as webhooks
 from portal.app import create_app
 from portal.cli import keys
-from portal.config import PREVIOUS_SECRET_FILE
+from portal.config.environment import PREVIOUS_SECRET_FILE, from_environment
 from portal.core.permissions import Role
 from portal.db import Base
 from portal.identity.mfa.service import decrypt_totp_secret, store_totp_secret
@@ -124,13 +124,13 @@ def test_webhook_secret_is_readable_after_secret_rotation(database):
 def test_secret_change_command_retains_previous_secret(tmp_path, monkeypatch, database):
     monkeypatch.delenv("RENSHO_SECRET_KEY", raising=False)
     env = {"RENSHO_DATA": str(tmp_path / "data")}
-    old = config.from_environment(env).secret_key
+    old = from_environment(env).secret_key
     app = small_app(tmp_path / "data")
     runner = app.test_cli_runner()
     (tmp_path / "data" / "keys" / "secret").write_text(old)
     result = runner.invoke(args=["portal", "secret", "change"])
     assert result.exit_code == 0, result.output
-    settings = config.from_environment(env)
+    settings = from_environment(env)
     assert settings.secret_also == old
     assert settings.secret_key != old
     assert len(settings.secret_key) == 64

@@ -10,10 +10,15 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound, RateLimitExceeded, ValidationError
 from portal.core.permissions import Permission, Role
-from portal.identity import service as identity
 from portal.identity import sessions
+from portal.identity.login import service as login
+from portal.identity.login import step_up as login_step_up
+from portal.identity.login.service import change_password
+from portal.identity.login.step_up import perform_step_up
+from portal.identity.mfa.verification import SubmittedCredentials
 from portal.identity.models import Person, SignInSession
 from portal.identity.people import passwords
+from portal.identity.people.service import create_person, edit_account, find_person
 from tests.conftest import make_actor
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
@@ -26,7 +31,7 @@ def anonymous(at=AT, address="192.0.2.7"):
 
 def make_person(email="aya@mizuki.example", password=PASSWORD):
     return db.run(
-        identity.create_person,
+        create_person,
         system_actor(AT),
         email=email,
         name="水城 彩",
@@ -36,7 +41,7 @@ def make_person(email="aya@mizuki.example", password=PASSWORD):
 
 
 def load_session(token, at=AT):
-    return db.read(lambda session, act: identity.load_session(session, token, at), system_actor(at))
+    return db.read(lambda session, act: sessions.load_session(session, token, at), system_actor(at))
 
 
 def actor_for(view, at=AT):
@@ -44,7 +49,7 @@ def actor_for(view, at=AT):
 
 
 def sign_in(at=AT, email="aya@mizuki.example", password=PASSWORD, address="192.0.2.7"):
-    return identity.sign_in(replace(anonymous(at, address), person_id=None), email=email, password=password)
+    return login.sign_in(replace(anonymous(at, address), person_id=None), email=email, password=password)
 
 
 @pytest.mark.both_databases
@@ -52,7 +57,7 @@ def test_account_email_address_is_unique_ignoring_case(database):
     make_person()
     with pytest.raises(Conflict):
         make_person("AYA@mizuki.example")
-    stored = db.read(lambda session, act: identity.find_person(session, " Aya@Mizuki.Example"), anonymous())
+    stored = db.read(lambda session, act: find_person(session, " Aya@Mizuki.Example"), anonymous())
     assert (stored.name, stored.has_password) == ("水城 彩", True)
 
 
@@ -68,7 +73,7 @@ def test_account_email_address_is_unique_ignoring_case(database):
 def test_invalid_account_is_rejected_with_field_error(database, values, field):
     good = {"email": "a@b.example", "name": "A", "language": "en", "password": PASSWORD}
     with pytest.raises(ValidationError) as caught:
-        db.run(identity.create_person, system_actor(AT), **{**good, **values})
+        db.run(create_person, system_actor(AT), **{**good, **values})
     assert [problem.where for problem in caught.value.problems] == [field]
 
 
@@ -188,9 +193,9 @@ def test_sign_out_invalidates_session_token(database):
     person = make_person()
     grant = sign_in()
     token = grant.token
-    db.run(identity.sign_out, actor_for(person), token=token)
+    db.run(sessions.sign_out, actor_for(person), token=token)
     assert load_session(token) is None
-    db.run(identity.sign_out, actor_for(person), token=token)  # Signing out twice is not an error.
+    db.run(sessions.sign_out, actor_for(person), token=token)  # Signing out twice is not an error.
     db.run(sessions._touch, system_actor(AT + timedelta(minutes=5)), session_id=grant.session_id)
     assert load_session(token, AT + timedelta(minutes=5)) is None
 
@@ -205,11 +210,11 @@ def test_session_of_disabled_user_is_invalid_immediately(database):
 
 
 def step_up(token, act, password=PASSWORD, permission=Permission.signoff_place, about="sha256:a"):
-    return identity.perform_step_up(token, permission, about, identity.SubmittedCredentials(password), act)
+    return perform_step_up(token, permission, about, SubmittedCredentials(password), act)
 
 
 def get_current_proof(token, act, permission=Permission.signoff_place, about="sha256:a"):
-    return db.read(identity.get_current_proof, act, token=token, permission=permission, about=about)
+    return db.read(login_step_up.get_current_proof, act, token=token, permission=permission, about=about)
 
 
 @pytest.mark.asvs("7.5.3")
@@ -263,7 +268,7 @@ def test_password_change_ends_all_other_sessions(database):
     person = make_person()
     token, other_token = sign_in().token, sign_in().token
     new = "seven crows above the harbour"
-    grant = identity.change_password(actor_for(person), token=token, old=PASSWORD, new=new)
+    grant = change_password(actor_for(person), token=token, old=PASSWORD, new=new)
     assert load_session(token) is None
     assert load_session(grant.token) is not None
     assert load_session(other_token) is None
@@ -285,7 +290,7 @@ def test_invalid_password_change_is_rejected_with_field_error(database, old, new
     person = make_person()
     token = sign_in().token
     with pytest.raises(ValidationError) as caught:
-        identity.change_password(actor_for(person), token=token, old=old, new=new)
+        change_password(actor_for(person), token=token, old=old, new=new)
     assert caught.value.problems[0].where == field
     assert sign_in()
 
@@ -295,13 +300,13 @@ def test_user_can_list_and_revoke_only_own_sessions(database):
     aya, ken = make_person(), make_person("ken@yamazaki.example")
     first, second = sign_in(), sign_in()
     ken_grant = sign_in(email="ken@yamazaki.example")
-    assert {view.id for view in db.read(identity.list_sessions, actor_for(aya))} == {
+    assert {view.id for view in db.read(sessions.list_sessions, actor_for(aya))} == {
         first.session_id,
         second.session_id,
     }
     with pytest.raises(NotFound):
-        db.run(identity.revoke_session, actor_for(aya), session_id=ken_grant.session_id)
-    db.run(identity.revoke_session, actor_for(aya), session_id=second.session_id)
+        db.run(sessions.revoke_session, actor_for(aya), session_id=ken_grant.session_id)
+    db.run(sessions.revoke_session, actor_for(aya), session_id=second.session_id)
     assert load_session(second.token) is None
     assert load_session(ken_grant.token).person_id == ken.id
     assert load_session(first.token) is not None
@@ -309,11 +314,11 @@ def test_user_can_list_and_revoke_only_own_sessions(database):
 
 def test_edit_account_trims_name_and_validates_name_and_language(database):
     person = make_person()
-    changed = db.run(identity.edit_account, actor_for(person), name=" 水城 彩子 ", language="en")
+    changed = db.run(edit_account, actor_for(person), name=" 水城 彩子 ", language="en")
     assert (changed.name, changed.language) == ("水城 彩子", "en")
-    assert db.run(identity.edit_account, actor_for(person), name="x", language="zz").language == "en"
+    assert db.run(edit_account, actor_for(person), name="x", language="zz").language == "en"
     with pytest.raises(ValidationError):
-        db.run(identity.edit_account, actor_for(person), name=" ", language="en")
+        db.run(edit_account, actor_for(person), name=" ", language="en")
 
 
 @pytest.mark.both_databases

@@ -10,9 +10,16 @@ from portal import db
 from portal.core.actor import step_up_binding, system_actor
 from portal.core.errors import NotFound, StepUpRequiredError
 from portal.core.permissions import Permission, Role
-from portal.identity import service as identity
 from portal.identity.models import AccountEvent, SignInSession, StepUp
-from portal.members import service as members
+from portal.identity.people import activity
+from portal.identity.sessions import list_sessions, open_session, revoke_session, rotate_session
+from portal.members.accounts import (
+    disable_person,
+    enable_person,
+    reset_person_factors,
+    revoke_person_sessions,
+)
+from portal.members.seats.service import end_seat, grant_roles, list_active_seats, list_seats
 from portal.privacy import purge
 from tests.conftest import make_actor
 from tests.identity.accounts import (
@@ -70,7 +77,7 @@ class Scenario:
         db.run(use_case, self.act, **values)
 
     def session_id(self) -> str:
-        rows = db.read(identity.list_sessions, make_actor(person_id=self.user.id))
+        rows = db.read(list_sessions, make_actor(person_id=self.user.id))
         return rows[0].id
 
 
@@ -125,20 +132,18 @@ EVENTS = {
     "ending it, here": lambda h: h.browser.post(f"/account/sessions/{h.session_id()}/end", page="/account"),
     "ending it, elsewhere": lambda h: _revoke_elsewhere(h, f"/account/sessions/{h.session_id()}/end"),
     "ending all others, elsewhere": lambda h: _revoke_elsewhere(h, "/account/sessions/end"),
-    "revocation by an administrator": lambda h: h.run_as_admin(
-        members.revoke_person_sessions, person_id=h.user.id
-    ),
+    "revocation by an administrator": lambda h: h.run_as_admin(revoke_person_sessions, person_id=h.user.id),
     "revocation from the command line": lambda h: db.run(
-        members.revoke_person_sessions, make_system_actor(), person_id=h.user.id
+        revoke_person_sessions, make_system_actor(), person_id=h.user.id
     ),
-    "disabling the account": lambda h: h.run_as_admin(members.disable_person, person_id=h.user.id),
-    "removing a role": lambda h: h.run_as_admin(members.grant_roles, seat_id=h.seat.id, roles=[Role.counsel]),
+    "disabling the account": lambda h: h.run_as_admin(disable_person, person_id=h.user.id),
+    "removing a role": lambda h: h.run_as_admin(grant_roles, seat_id=h.seat.id, roles=[Role.counsel]),
     "adding a role": lambda h: h.run_as_admin(
-        members.grant_roles,
+        grant_roles,
         seat_id=h.seat.id,
         roles=[Role.administrator, Role.case_manager, Role.counsel, Role.auditor],
     ),
-    "the end of the seat": lambda h: h.run_as_admin(members.end_seat, seat_id=h.seat.id),
+    "the end of the seat": lambda h: h.run_as_admin(end_seat, seat_id=h.seat.id),
     "half an hour without use": lambda h: _update_session(
         h, last_seen_at=datetime.now(UTC) - timedelta(minutes=31)
     ),
@@ -184,15 +189,13 @@ def test_browser_that_rotated_session_token_stays_signed_in(scenario, event):
 @pytest.mark.parametrize("roles_stay", [True, False])
 def test_editing_seat_ends_session_only_if_roles_change(scenario, roles_stay):
     roles = [Role.administrator, Role.case_manager, Role.counsel] if roles_stay else [Role.counsel]
-    scenario.run_as_admin(
-        members.grant_roles, seat_id=scenario.seat.id, roles=roles, title={"en": "Head of Legal"}
-    )
+    scenario.run_as_admin(grant_roles, seat_id=scenario.seat.id, roles=roles, title={"en": "Head of Legal"})
     assert (scenario.browser.client.get("/account").status_code == 200) is roles_stay
 
 
 def test_changing_roles_ends_session_that_chose_the_seat(scenario):
     scenario.browser.post("/seats", seat=scenario.seat.id, next="/account")
-    scenario.run_as_admin(members.grant_roles, seat_id=scenario.seat.id, roles=[Role.counsel])
+    scenario.run_as_admin(grant_roles, seat_id=scenario.seat.id, roles=[Role.counsel])
     assert "/sign-in" in scenario.browser.where("/account")
 
 
@@ -234,7 +237,7 @@ def test_local_and_https_session_cookie_names_are_not_interchangeable(database, 
     client, https = app.test_client(), {"base_url": "https://portal.alliance.example"}
     with client.session_transaction(**https) as cookie:
         act = make_actor()
-        cookie["_user_id"] = db.run(identity.open_session, act, person_id=user.id, factors=()).token
+        cookie["_user_id"] = db.run(open_session, act, person_id=user.id, factors=()).token
     value = client.get_cookie("__Host-rensho", domain="portal.alliance.example").value
     assert client.get("/account", **https).status_code == 200
     other_client = app.test_client()
@@ -258,8 +261,7 @@ def test_local_development_session_cookie_has_no_host_prefix(scenario):
 @pytest.mark.asvs("7.2.3")
 def test_session_tokens_are_unique_long_and_not_stored_in_plain_text(scenario):
     tokens = {
-        db.run(identity.open_session, make_actor(), person_id=scenario.user.id, factors=()).token
-        for _ in range(50)
+        db.run(open_session, make_actor(), person_id=scenario.user.id, factors=()).token for _ in range(50)
     }
     assert len(tokens) == 50
     assert min(map(len, tokens)) >= 43  # 256 bits
@@ -299,7 +301,7 @@ def test_request_started_before_token_rotation_does_not_restore_old_cookie(scena
     slow_tab = scenario.copy()
     with slow_tab.client.session_transaction() as cookie:
         cookie["_flashes"] = [("done", "a message to be shown")]
-    account_events = identity.account_events
+    account_events = activity.account_events
 
     def rotate_then_read(session, act):
         tab = threading.Thread(target=_step_up, args=(scenario,))  # Requests cannot be nested in one thread.
@@ -307,7 +309,7 @@ def test_request_started_before_token_rotation_does_not_restore_old_cookie(scena
         tab.join(60)
         return account_events(session, act)
 
-    monkeypatch.setattr("portal.identity.views.security.identity.account_events", rotate_then_read)
+    monkeypatch.setattr(activity, "account_events", rotate_then_read)
     response = slow_tab.client.get("/account/events")
     assert (response.status_code, get_session_cookie(response)) == (200, None)
     scenario.browser.get("/account")
@@ -328,7 +330,7 @@ def test_form_with_just_rotated_token_gets_409_and_is_not_applied(scenario):
     response = other.client.post("/account", data={"csrf_token": token, "name": "X", "language": "en"})
     assert response.status_code == 409
     assert "Another request from this browser was in progress" in response.text
-    assert db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))[0].person_name != "X"
+    assert db.read(list_sessions, make_actor(person_id=scenario.user.id))[0].person_name != "X"
 
 
 def test_grace_period_for_rotated_token_ends_after_one_minute(scenario):
@@ -341,13 +343,13 @@ def test_grace_period_for_rotated_token_ends_after_one_minute(scenario):
 @pytest.mark.both_databases
 def test_only_one_concurrent_session_rotation_succeeds(database):
     user = make_account()
-    grant = db.run(identity.open_session, make_actor(), person_id=user.id, factors=())
+    grant = db.run(open_session, make_actor(), person_id=user.id, factors=())
     barrier, tokens = threading.Barrier(4), []
 
     def work():
         barrier.wait()
         try:
-            tokens.append(db.run(identity.rotate_session, make_actor(), token=grant.token).token)
+            tokens.append(db.run(rotate_session, make_actor(), token=grant.token).token)
         except NotFound:
             tokens.append(None)
 
@@ -367,34 +369,32 @@ def test_polling_request_does_not_reset_idle_timer(scenario):
     last_seen = datetime.now(UTC) - timedelta(minutes=20)
     _update_session(scenario, last_seen_at=last_seen)
     scenario.browser.client.get("/account", headers={"Rensho-Look": "live"})
-    assert (
-        db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))[0].last_seen_at == last_seen
-    )
+    assert db.read(list_sessions, make_actor(person_id=scenario.user.id))[0].last_seen_at == last_seen
     scenario.browser.client.get("/account")
-    assert db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))[0].last_seen_at > last_seen
+    assert db.read(list_sessions, make_actor(person_id=scenario.user.id))[0].last_seen_at > last_seen
 
 
 @pytest.mark.asvs("7.5.2")
 def test_revoking_another_session_requires_step_up(scenario):
     other = Browser(scenario.app)
     other.sign_in(EMAIL, PASSWORD)
-    first, second = db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))
+    first, second = db.read(list_sessions, make_actor(person_id=scenario.user.id))
     assert other.client.get("/account").status_code == 200
     for path in (f"/account/sessions/{second.id}/end", "/account/sessions/end"):
         response = other.client.post(path, data={"csrf_token": other.token("/account")})
         assert response.status_code == 401
-    assert len(db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))) == 2
+    assert len(db.read(list_sessions, make_actor(person_id=scenario.user.id))) == 2
     with pytest.raises(StepUpRequiredError):
         db.run(
-            identity.revoke_session,
+            revoke_session,
             make_actor(Role.counsel, person_id=scenario.user.id, proof=None),
             session_id=second.id,
         )
     other.post("/account/sessions/end", 422, page="/account", password="wrong")
     other.post("/account/sessions/end", page="/account", password=PASSWORD)
-    assert [
-        session.id for session in db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))
-    ] == [first.id]
+    assert [session.id for session in db.read(list_sessions, make_actor(person_id=scenario.user.id))] == [
+        first.id
+    ]
 
 
 def test_session_list_shows_browser_ip_address_and_factors(scenario):
@@ -465,7 +465,7 @@ def test_user_page_offers_factor_reset_only_if_the_user_has_a_second_factor(scen
     admin.sign_in("boss@alliance.example", PASSWORD)
     path = f"/people/{scenario.user.id}"
     assert "Reset two-step verification" in admin.get(path)
-    scenario.run_as_admin(members.reset_person_factors, person_id=scenario.user.id)
+    scenario.run_as_admin(reset_person_factors, person_id=scenario.user.id)
     assert "Reset two-step verification" not in admin.get(path)
 
 
@@ -474,21 +474,21 @@ def test_only_administrators_manage_accounts_and_cannot_disable_their_own(scenar
 
     for role in set(Role) - {Role.administrator, Role.system}:
         act = make_actor(role, person_id=scenario.admin.id, member_id=None)
-        for use_case in (members.revoke_person_sessions, members.disable_person, members.enable_person):
+        for use_case in (revoke_person_sessions, disable_person, enable_person):
             with pytest.raises(Forbidden):
                 db.run(use_case, act, person_id=scenario.user.id)
     with pytest.raises(Forbidden):
-        db.run(members.disable_person, scenario.act, person_id=scenario.admin.id)
+        db.run(disable_person, scenario.act, person_id=scenario.admin.id)
 
 
 def test_last_enabled_administrator_cannot_be_disabled_or_removed(scenario):
     from portal.core.errors import Conflict
 
-    db.run(members.disable_person, scenario.act, person_id=scenario.user.id)
+    db.run(disable_person, scenario.act, person_id=scenario.user.id)
     with pytest.raises(Conflict):
-        db.run(members.disable_person, make_system_actor(), person_id=scenario.admin.id)
+        db.run(disable_person, make_system_actor(), person_id=scenario.admin.id)
     with pytest.raises(Conflict):  # an administrator who is disabled does not count
-        db.run(members.end_seat, make_system_actor(), seat_id=scenario.admin_seat.id)
+        db.run(end_seat, make_system_actor(), seat_id=scenario.admin_seat.id)
 
 
 @pytest.mark.both_databases
@@ -501,7 +501,7 @@ def test_administrators_disabling_each_other_concurrently_leaves_one(scenario):
         act = make_stepped_up_actor(user, Role.administrator)
         barrier.wait()
         try:
-            db.run(members.disable_person, act, person_id=target.id)
+            db.run(disable_person, act, person_id=target.id)
             outcomes.append("done")
         except Conflict:
             outcomes.append("refused")
@@ -515,13 +515,12 @@ def test_administrators_disabling_each_other_concurrently_leaves_one(scenario):
 
 @pytest.mark.variation
 def test_seats_of_disabled_user_are_listed_but_inactive(scenario):
-    assert len(db.read(lambda s, _a: members.list_active_seats(s, None), make_system_actor())) == 2
-    db.run(members.disable_person, scenario.act, person_id=scenario.user.id)
+    assert len(db.read(lambda s, _a: list_active_seats(s, None), make_system_actor())) == 2
+    db.run(disable_person, scenario.act, person_id=scenario.user.id)
     assert [
-        seat.person_id
-        for seat in db.read(lambda s, _a: members.list_active_seats(s, None), make_system_actor())
+        seat.person_id for seat in db.read(lambda s, _a: list_active_seats(s, None), make_system_actor())
     ] == [scenario.admin.id]
-    assert len(db.read(members.list_seats, make_system_actor(), member_id=None)) == 2
+    assert len(db.read(list_seats, make_system_actor(), member_id=None)) == 2
 
 
 @pytest.mark.hostile("session")
@@ -532,7 +531,7 @@ def test_disabling_account_requires_step_up_for_that_account(scenario):
     wrong_proof = StepUpProof(Permission.person_manage, step_up_binding(scenario.admin.id), act.at)
     with pytest.raises(StepUpRequiredError):
         db.run(
-            members.disable_person,
+            disable_person,
             make_actor(Role.administrator, person_id=scenario.admin.id, proof=wrong_proof),
             person_id=scenario.user.id,
         )
@@ -542,14 +541,14 @@ def test_disabling_account_requires_step_up_for_that_account(scenario):
 
 
 def list_event_kinds(person) -> list[str]:
-    return [event.kind.value for event in db.read(identity.account_events, make_actor(person_id=person.id))]
+    return [event.kind.value for event in db.read(activity.account_events, make_actor(person_id=person.id))]
 
 
 @pytest.mark.variation
 def test_user_sees_own_account_events(scenario):
     anonymous = Browser(scenario.app)
     anonymous.post("/sign-in", 422, email=EMAIL.upper(), password="wrong")
-    scenario.run_as_admin(members.grant_roles, seat_id=scenario.seat.id, roles=[Role.counsel])
+    scenario.run_as_admin(grant_roles, seat_id=scenario.seat.id, roles=[Role.counsel])
     scenario.browser.sign_in(EMAIL, PASSWORD)
     assert list_event_kinds(scenario.user)[:3] == ["signed_in", "seat_changed", "failed"]
     page = scenario.browser.get("/account/events")

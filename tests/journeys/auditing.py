@@ -9,7 +9,7 @@ from flask import Flask
 
 from portal import db
 from portal.app import create_app
-from portal.config import from_environment
+from portal.config.environment import from_environment
 from portal.rehearsal import demo, demo_letter
 from portal.rehearsal.inputs import load_example_association
 from tests.cli.runner import restoring_globals

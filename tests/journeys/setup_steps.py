@@ -6,17 +6,21 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 from portal import db
-from portal.campaigns.service import list_participants
+from portal.campaigns.participation import list_participants
 from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.composition import brief as briefs
 from portal.drafting.wizard import examples
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.invitations.service import invite_person
+from portal.members.registry.service import create_member
+from portal.members.registry.validation import MemberRow
+from portal.members.seats.service import add_seat
 from portal.rehearsal import scenario
-from portal.signoffs import service as signoffs
-from portal.signoffs.quorum import evaluation
+from portal.signoffs.dto import RoundView
+from portal.signoffs.quorum.rules import parse_rule
+from portal.signoffs.rounds.opening import open_round
 from tests.browser.site import Site
 from tests.support.sessions import ensure_authenticator
 
@@ -49,10 +53,10 @@ def create_signatory(member_id: str) -> Actor:
 
 def _create_user(email: str, name: str, title: str, roles: list[Role], member_id: str | None = None) -> Actor:
     act = system_actor(datetime.now(UTC))
-    person = db.run(identity.create_person, act, email=email, name=name, language="en", password=PASSWORD)
+    person = db.run(create_person, act, email=email, name=name, language="en", password=PASSWORD)
     ensure_authenticator(person.id)
     seat = db.run(
-        members.add_seat,
+        add_seat,
         act,
         person_id=person.id,
         member_id=member_id,
@@ -79,7 +83,7 @@ def load_brief_without_exhibits() -> briefs.Brief:
 
 def invite_member_to_campaign(staff: Actor) -> str:
     """Create a member, add it to a new campaign and invite its signatory. Return the campaign's ID."""
-    row = members.MemberRow(
+    row = MemberRow(
         names={"en": "Takahashi Eizo Inc.", "ja": "髙橋映像株式会社"},
         reading="タカハシエイゾウ",
         category="animation",
@@ -87,10 +91,10 @@ def invite_member_to_campaign(staff: Actor) -> str:
         slug="takahashi",
         contact_email=EMAIL,
     )
-    member = db.run(members.create_member, staff, row=row)
+    member = db.run(create_member, staff, row=row)
     campaign = scenario.set_up_campaign(staff, load_brief_without_exhibits(), [member.id], "gojuon")
     db.run(
-        members.invite_person,
+        invite_person,
         staff,
         email=EMAIL,
         name=NAME,
@@ -109,15 +113,15 @@ def publish_first_draft(staff: Actor, campaign_id: str) -> drafting.RevisionView
     )
 
 
-def open_vote(staff: Actor, revision: drafting.RevisionView) -> signoffs.RoundView:
+def open_vote(staff: Actor, revision: drafting.RevisionView) -> RoundView:
     """Open a round that needs two thirds of the members and ends in eight days."""
     rule = {"kind": "share", "at_least": "2/3", "of": "roll", "by": "members"}
     campaign_id = db.fetch(drafting.load_letter, revision.letter_id).campaign_id
     return db.run(
-        signoffs.open_round,
+        open_round,
         _now(staff),
         letter_id=revision.letter_id,
-        rule=evaluation.parse_rule(rule),
+        rule=parse_rule(rule),
         deadline=datetime.now(UTC) + timedelta(days=8),
         also=[one.member_id for one in db.fetch(list_participants, campaign_id)],
     )

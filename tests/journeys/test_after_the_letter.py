@@ -18,9 +18,9 @@ from portal.audit import log
 from portal.core.actor import Actor
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.permissions import Role
-from portal.members import service as members
+from portal.members.seats.service import list_active_seats
 from portal.rehearsal.scenario import PASSWORD
-from portal.signoffs import service as signoffs
+from portal.signoffs.tally import current_signoffs
 from tests.application.demo_after_issue import _approve, _signatories, _staff, approve_and_countersign
 from tests.browser import pages
 from tests.browser.site import Site, Visitor, site
@@ -48,9 +48,7 @@ class Coalition:
         with patch("tests.application.demo_after_issue._approve", self.approve):
             _letter_id, voters = approve_and_countersign()
         self.vote = portal.path("/rounds/*")
-        answers = db.read(
-            lambda s, act: signoffs.current_signoffs(s, self.vote.rpartition("/")[2], act.at), voters[0]
-        )
+        answers = db.read(lambda s, act: current_signoffs(s, self.vote.rpartition("/")[2], act.at), voters[0])
         self.early = [
             item for item in voters if item.member_id in answers and answers[item.member_id].approves
         ]
@@ -62,7 +60,7 @@ class Coalition:
 
     def approve(self, act: Actor, round_id: str) -> None:
         """Sign without a browser, choosing to be named publicly."""
-        seat = db.read(lambda s, _a: members.list_active_seats(s, act.member_id, Role.signatory), act)[0]
+        seat = db.read(lambda s, _a: list_active_seats(s, act.member_id, Role.signatory), act)[0]
         self.wishes.choose(seat.member_names["en"], "public")
         _approve(act, round_id)
 
@@ -71,7 +69,7 @@ class Coalition:
         return Person(page, self.portal.url, password=PASSWORD)
 
     def signatory(self, act: Actor) -> Person:
-        seat = db.read(lambda s, _a: members.list_active_seats(s, act.member_id, Role.signatory), act)[0]
+        seat = db.read(lambda s, _a: list_active_seats(s, act.member_id, Role.signatory), act)[0]
         person = self._open_browser(Visitor("member", seat.person_id, seat.id))
         person.name = seat.member_names["en"]
         return person

@@ -13,6 +13,7 @@ from portal.core.ids import new_id
 from portal.rehearsal.scenario import PASSWORD, approve_round, get_displayed_digests
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
+from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.quorum.page_wording import reword_rule
 from tests.application.demo_after_issue import _signatories
 from tests.browser import pages
@@ -103,7 +104,7 @@ def test_member_can_lift_reservation_object_and_withdraw_by_keyboard(browser: Br
     for name, act in acts.items():
         ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
         db.run(
-            signoffs.submit_signoff,
+            submit_signoff,
             act,
             round_id=round_id,
             decision="approve_with_reservation",

@@ -10,14 +10,15 @@ from hypothesis import given, settings
 from playwright.sync_api import expect
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation
 from portal.document.plain_text import parse_source, text_to_source
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
 from portal.drafting.prosemirror import EditorMode, json_to_source, source_to_json
-from portal.members import service as members
+from portal.members.registry.service import create_member
+from portal.members.registry.validation import MemberRow
 from portal.rehearsal import scenario
 from tests.drafting.imports.test_text import WORD_HTML
 from tests.drafting.letters import ENGLISH
@@ -118,12 +119,10 @@ def test_paste_notices_reach_the_parts_page(browser, portal):
 def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path, wishes):
     staff = setup_steps.create_staff()
     setup_steps.create_officer()
-    member = db.run(
-        members.create_member, staff, row=members.MemberRow(names={"en": "Northgate Ferries Ltd"})
-    )
+    member = db.run(create_member, staff, row=MemberRow(names={"en": "Northgate Ferries Ltd"}))
     signatory = setup_steps.create_signatory(member.id)
     campaign_id = start_campaign(staff, [member.id])
-    db.run(campaigns.answer_invitation, signatory, campaign_id=campaign_id, member_id=member.id, join=True)
+    db.run(answer_invitation, signatory, campaign_id=campaign_id, member_id=member.id, join=True)
     sakura, naoko, makoto = (
         sign_in(browser, portal, email)
         for email in (setup_steps.STAFF_EMAIL, setup_steps.EMAIL, setup_steps.OFFICER_EMAIL)

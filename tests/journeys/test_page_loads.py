@@ -15,10 +15,11 @@ import tomli_w
 from playwright.sync_api import Browser, Page, Request
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation
 from portal.core.actor import Actor
 from portal.core.ids import new_id
-from portal.members import service as members
+from portal.members.invitations.answers import accept_invitation
+from portal.members.seats.service import load_seat
 from portal.rehearsal import scenario
 from tests.browser.site import Site
 from tests.journeys.people import Person, open_user_browser
@@ -251,17 +252,15 @@ def accept_invitations_and_join(portal: Site, staff: Actor, rows: list[dict[str,
             authority="",
         )
         accepted = db.run(
-            members.accept_invitation,
+            accept_invitation,
             anonymous,
             token=links[row["contact_email"]].rsplit("/")[-1],
             name="法務 担当",
             password=PASSWORD,
         )
-        seat = db.read(
-            lambda session, _act, seat_id=accepted.seat_id: members.load_seat(session, seat_id), staff
-        )
+        seat = db.read(lambda session, _act, seat_id=accepted.seat_id: load_seat(session, seat_id), staff)
         act = scenario.actor_for_seat(seat, datetime.now(UTC))
-        db.run(campaigns.answer_invitation, act, campaign_id=campaign_id, member_id=seat.member_id, join=True)
+        db.run(answer_invitation, act, campaign_id=campaign_id, member_id=seat.member_id, join=True)
 
 
 def write_and_send_letter(sakura: Person, folder: Path) -> None:

@@ -16,8 +16,8 @@ from playwright.sync_api import expect
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.signoffs import service as signoffs
 from portal.signoffs.models import Round
+from portal.signoffs.rounds.closing import close_due_rounds
 from tests.journeys.auditing import open_app
 from tests.journeys.counting import Counts
 from tests.journeys.people import place_cursor
@@ -187,7 +187,7 @@ def pass_deadline(app):
     act = system_actor(datetime.now(UTC))
     statement = sa.update(Round).where(Round.state == "open").values(deadline=act.at)
     db.run(lambda session, _act: session.execute(statement), act)
-    signoffs.close_due_rounds(act)
+    close_due_rounds(act)
     run_worker(app)
     return act.at
 

@@ -6,11 +6,12 @@ from datetime import date
 import sqlalchemy as sa
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions
 from portal.core.ids import new_id
-from portal.works import service as works
 from portal.works.published_lists import service as published_lists
 from portal.works.published_lists.models import ListMatch
 from portal.works.submissions.latest import get_latest_submissions
+from portal.works.submissions.service import load_submission_rows
 
 PUBLISHED_LIST = {
     "name": "Open Shelf",
@@ -31,7 +32,7 @@ def record_check(session, act, *, campaign_id: str, matches: Mapping[str, bool],
             member, number, published_lists.get_fingerprint(work), matches[work.title], 2, work.title, "", ""
         )
         for member, submission_id in submitted.items()
-        for number, work in enumerate(works.load_submission_rows(session, submission_id), start=1)
+        for number, work in enumerate(load_submission_rows(session, submission_id), start=1)
         if work.title in matches
     ]
     facts = (name, "shelf.example", date(2025, 3, 4), PUBLISHED_LIST["sha256"], 1200, [])
@@ -40,7 +41,7 @@ def record_check(session, act, *, campaign_id: str, matches: Mapping[str, bool],
 
 
 def cite_list(session, act, *, campaign_id: str) -> None:
-    options = campaigns.LetterOptions(cites_list=True)
+    options = LetterOptions(cites_list=True)
     campaigns.set_letter_options(session, act, campaign_id=campaign_id, options=options)
 
 

@@ -20,7 +20,9 @@ from portal.notifications.mailer import get_mailer
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.company_names import confirm_name
+from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.signoffs.models import Countersignature
+from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.rounds.opening import add_to_roll
 from portal.signoffs.sign_on.supporters import list_all_supporters
 from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
@@ -237,9 +239,7 @@ def test_signing_pauses_for_the_second_officer_and_reopens_by_email(supplement, 
         assert "Signing is paused" in page
         assert "Signing has closed" not in page
     if is_returned:
-        db.run(
-            signoffs.return_letter_to_drafting, scenario.officers[1], round_id=scenario.round.id, reason="No."
-        )
+        db.run(return_letter_to_drafting, scenario.officers[1], round_id=scenario.round.id, reason="No.")
         assert list_emailed("signoffs/sent_back") == ["Company 1, Inc.", "Tide Guild"]
         _, body = render_email(
             "signoffs/sent_back", "en", list_mail("signoffs/sent_back")[0][1], get_mailer()
@@ -287,7 +287,7 @@ def test_status_has_one_row_for_each_company_and_one_total(busy):
     round_id = busy.open_supplement()
     busy.scenario.withdraw(2)
     busy.countersign(0)
-    db.run(signoffs.return_letter_to_drafting, busy.scenario.officers[1], round_id=round_id, reason="No.")
+    db.run(return_letter_to_drafting, busy.scenario.officers[1], round_id=round_id, reason="No.")
     assert sorted(read_status(busy.original.id)[0]) == ["Not", "Signed", "Signed"]
 
 
@@ -295,7 +295,7 @@ def test_status_has_one_row_for_each_company_and_one_total(busy):
 def test_summary_names_supporters_that_have_not_signed_again(case):
     scenario = case.scenario
     scenario.support("Tide Guild")
-    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="A new text.")
+    db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="A new text.")
     scenario.open("1", deadline=case.original.deadline)
     scenario.carry(0)
     page = client_of(case.app, scenario.officers[0]).get(f"/rounds/{scenario.round.id}").text
@@ -361,7 +361,7 @@ def test_second_officer_is_asked_and_adds_a_supplement_without_works(supplement)
 def test_publishing_warns_of_names_if_only_a_supporter_is_named(case, is_late):
     scenario = case.scenario
     scenario.sign(0, consents={**CONSENTS, "naming": "unnamed"})
-    db.run(signoffs.close_round, scenario.staff, round_id=case.original.id)
+    db.run(close_round, scenario.staff, round_id=case.original.id)
     if is_late:
         case.seal()
         case.open_supplement()

@@ -4,7 +4,7 @@ import pytest
 
 from portal import db
 from portal.letters.issuance import service as issuance
-from portal.members import service as members
+from portal.members.registry.service import update_association_settings
 from portal.notifications.outbox import ATTACHMENTS_KEY
 from tests.signoffs.scenario import CONSENTS
 from tests.support.queued_mail import list_mail
@@ -41,6 +41,6 @@ def test_second_edition_is_offered_only_if_it_differs(site, differ):
 
     for may_have_both in (False, True):
         choices = {"members_get_addressee_edition": may_have_both}
-        db.run(members.update_association_settings, staff, choices=choices, shown="")
+        db.run(update_association_settings, staff, choices=choices, shown="")
         for path in (f"{status}/sign", f"/issues/{issue.id}"):
             assert ("recipient edition" in site.get(site.member(0), path)) is (differ and may_have_both)

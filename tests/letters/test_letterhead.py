@@ -9,16 +9,16 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.evidence import service as evidence
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind, build_full_record
 from portal.letters.seal.signer import seal_pdf
-from portal.letters.verification.verifier import StepName
+from portal.letters.verification.verdict import StepName
 from portal.lib.pdf.image_resize import resize_to_jpeg, resize_to_png
 from portal.lib.pdf.images import describe_image, read_image
-from portal.members import service as members
 from portal.members.registry.paper import get_paper
+from portal.members.registry.service import get_association, set_association
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
 from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
@@ -97,7 +97,7 @@ def test_administrator_can_upload_and_remove_the_logo(app):
     scenario = make_works_scenario()
     names = {"en": "Fictional Content Alliance"}
     admin = replace(scenario.staff, roles=frozenset({Role.administrator}))
-    db.run(members.set_association, admin, names=names, code="FCA", address={}, contact="a@alliance.example")
+    db.run(set_association, admin, names=names, code="FCA", address={}, contact="a@alliance.example")
     staff = client_with_new_seat(app, admin)
     path = "/association/letterhead"
     rejected = submit(staff, path, logo=(io.BytesIO(b"%PDF-1.7"), "logo.pdf"))
@@ -159,7 +159,7 @@ def test_paper_follows_the_setting_then_the_country_then_the_time_zone(app):
         ({"timezone": "America/New_York"}, "letter"),
         ({"timezone": "America/New_York", "country": "GB"}, "a4"),
     ]:
-        db.run(members.set_association, admin, **details, language="en", settings=settings)
+        db.run(set_association, admin, **details, language="en", settings=settings)
         assert db.fetch(get_paper) == paper, settings
 
 
@@ -167,7 +167,7 @@ def test_paper_follows_the_setting_then_the_country_then_the_time_zone(app):
 def test_letterhead_settings_are_frozen_with_the_round(app):
     scenario, path = build_scenario(), "/association/letterhead"
     person = db.run(
-        identity.create_person,
+        create_person,
         system_actor(scenario.staff.at),
         email="ada@guild.example",
         name="Ada",
@@ -177,12 +177,12 @@ def test_letterhead_settings_are_frozen_with_the_round(app):
         app, replace(scenario.staff, person_id=person.id, roles=frozenset({Role.administrator}))
     )
     assert submit(admin, path, paper="a4").status_code == 303
-    assert "paper" not in db.fetch(members.get_association).settings
+    assert "paper" not in db.fetch(get_association).settings
     assert submit(admin, path, paper="legal").status_code == 422
     submit(admin, path, paper="letter", logo_only="y", banner=(io.BytesIO(make_image()), "header.png"))
     scenario.open()
     submit(admin, path, paper="a4", no_banner="y")
-    assert not db.fetch(members.get_association).images
+    assert not db.fetch(get_association).images
     frame = scenario.now().frame
     assert frame["paper"] == "letter"
     assert {"banner", "logo_only"} <= frame["association"].keys()

@@ -6,7 +6,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.letters.installation import Installation, open_installation
 
 SECRET = "a secret of the tests, long enough to be one"

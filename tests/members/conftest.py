@@ -8,8 +8,12 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.authority_rules import AuthorityBasis, AuthorityKind
+from portal.members.registry.service import create_member
+from portal.members.registry.validation import member_row
+from portal.members.seats.authority import EvidenceUpload, claim_authority, verify_authority
+from portal.members.seats.service import add_seat
 from portal.notifications import mailer
 from portal.notifications.delivery import InboxMailer
 from portal.notifications.mailer import Mailer
@@ -41,7 +45,7 @@ def make_member(
     category="music",
     **more,
 ):
-    row = members.member_row(
+    row = member_row(
         {
             "slug": slug,
             "name_en": en,
@@ -52,18 +56,16 @@ def make_member(
             **more,
         }
     )
-    return db.run(members.create_member, system_actor(AT), row=row)
+    return db.run(create_member, system_actor(AT), row=row)
 
 
 def make_person(email="aya@mizuki.example", name="水城 彩", password=None):
-    return db.run(
-        identity.create_person, system_actor(AT), email=email, name=name, language="ja", password=password
-    )
+    return db.run(create_person, system_actor(AT), email=email, name=name, language="ja", password=password)
 
 
 def give_seat(person, member, *roles, **more):
     return db.run(
-        members.add_seat,
+        add_seat,
         system_actor(AT),
         person_id=person.id,
         member_id=member.id if member else None,
@@ -109,20 +111,20 @@ STORE = MemoryEvidenceStore()
 
 
 def make_basis(words="Power of attorney of the Representative Director", **more):
-    values = {"kind": members.AuthorityKind.power_of_attorney, "document_date": date(2026, 11, 2), **more}
-    return members.AuthorityBasis(words=words, **values)
+    values = {"kind": AuthorityKind.power_of_attorney, "document_date": date(2026, 11, 2), **more}
+    return AuthorityBasis(words=words, **values)
 
 
 def submit_claim(act, seat, *uploads, **more):
     """Claim signing authority for *seat* as *act*, with a default document unless *uploads* are given."""
-    uploads = uploads or (members.EvidenceUpload("poa.pdf", PDF),)
+    uploads = uploads or (EvidenceUpload("poa.pdf", PDF),)
     return db.run(
-        members.claim_authority, act, seat_id=seat.id, basis=make_basis(**more), uploads=uploads, files=STORE
+        claim_authority, act, seat_id=seat.id, basis=make_basis(**more), uploads=uploads, files=STORE
     )
 
 
 def verify_claim(act, view, **more):
-    return db.run(members.verify_authority, act, claim_id=view.id, **{"shown": view.digest, **more})
+    return db.run(verify_authority, act, claim_id=view.id, **{"shown": view.digest, **more})
 
 
 def make_verified_claim(seat, manager, staff, **more):

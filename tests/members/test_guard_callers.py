@@ -9,11 +9,13 @@ from portal import db
 from portal.core.assurance import Assurance
 from portal.core.errors import Forbidden, NotFound, StepUpRequiredError
 from portal.core.permissions import Role
-from portal.identity import service as identity
 from portal.identity.mfa import service as mfa
+from portal.identity.people.service import get_people
 from portal.members.invitations import contacts, signers
 from portal.members.people import access
-from portal.members.service import MemberRow, add_seat, create_member
+from portal.members.registry.service import create_member
+from portal.members.registry.validation import MemberRow
+from portal.members.seats.service import add_seat
 from portal.members.setup.settings import change_assurance
 from tests.conftest import make_actor
 from tests.signoffs.scenario import AT, build_scenario
@@ -24,7 +26,7 @@ def list_calls(scenario, act):
     """Return the ways in which *act* might invite someone to the first company, or remove its signer."""
     member_id = scenario.member_ids[0]
     person_id = scenario.signatories[member_id].person_id
-    email = db.fetch(identity.get_people, [person_id])[person_id].email
+    email = db.fetch(get_people, [person_id])[person_id].email
     invitee = signers.Invitee(member_id, "Aiko Mori", "aiko@company.example", "en", "")
     return {
         "invite a signer": partial(

@@ -8,8 +8,10 @@ from portal import db
 from portal.core.actor import StepUpProof, step_up_binding, system_actor
 from portal.core.errors import Conflict, Forbidden, StepUpRequiredError
 from portal.core.permissions import Permission, Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity import accounts
+from portal.identity.login.service import sign_in
+from portal.identity.sessions import SessionGrant, load_session
+from portal.members.accounts import reset_person_factors
 from tests.conftest import make_actor
 from tests.members.conftest import PASSWORD, give_seat, make_member, make_person
 from tests.support.sessions import ensure_authenticator, start_test_session
@@ -31,7 +33,7 @@ def administrator(person_id=None, **more):
 
 
 def has_second_factor(person) -> bool:
-    return db.read(lambda s, _a: identity.has_second_factor(s, person.id), system_actor(datetime.now(UTC)))
+    return db.read(lambda s, _a: accounts.has_second_factor(s, person.id), system_actor(datetime.now(UTC)))
 
 
 @pytest.mark.asvs("6.4.4")
@@ -39,31 +41,31 @@ def test_factor_reset_ends_sessions_and_allows_password_sign_in(signatory):
     token = start_test_session(signatory.id).token
     act = administrator()
     assert has_second_factor(signatory)
-    db.run(members.reset_person_factors, act, person_id=signatory.id)
+    db.run(reset_person_factors, act, person_id=signatory.id)
     assert not has_second_factor(signatory)
-    assert db.read(lambda s, a: identity.load_session(s, token, a.at), act) is None
-    grant = identity.sign_in(make_actor(at=act.at), email=signatory.email, password=PASSWORD)
-    assert isinstance(grant, identity.SessionGrant)  # No second factor is requested.
+    assert db.read(lambda s, a: load_session(s, token, a.at), act) is None
+    grant = sign_in(make_actor(at=act.at), email=signatory.email, password=PASSWORD)
+    assert isinstance(grant, SessionGrant)  # No second factor is requested.
     with pytest.raises(Conflict, match="has not set up two-step verification"):
-        db.run(members.reset_person_factors, act, person_id=signatory.id)
+        db.run(reset_person_factors, act, person_id=signatory.id)
 
 
 @pytest.mark.variation
 @pytest.mark.parametrize("role", [Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.manager])
 def test_only_administrator_can_reset_second_factors(signatory, role):
     with pytest.raises(Forbidden):
-        db.run(members.reset_person_factors, make_actor(role), person_id=signatory.id)
+        db.run(reset_person_factors, make_actor(role), person_id=signatory.id)
     assert has_second_factor(signatory)
 
 
 def test_factor_reset_requires_another_user_and_step_up_for_that_user(signatory):
     with pytest.raises(Forbidden):
-        db.run(members.reset_person_factors, administrator(signatory.id), person_id=signatory.id)
+        db.run(reset_person_factors, administrator(signatory.id), person_id=signatory.id)
     wrong_proof = StepUpProof(Permission.person_manage, step_up_binding("somebody else"), datetime.now(UTC))
     for proof in (None, wrong_proof):
         with pytest.raises(StepUpRequiredError):
             db.run(
-                members.reset_person_factors,
+                reset_person_factors,
                 administrator(make_person(f"{proof is None}@a.example").id, proof=proof),
                 person_id=signatory.id,
             )

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from portal.config import from_environment
+from portal.config.environment import from_environment
 from portal.notifications import mailer
 from portal.notifications.delivery import InboxMailer, create_mailer
 from portal.notifications.mailer import Mailer

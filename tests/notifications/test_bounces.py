@@ -12,8 +12,9 @@ from portal.core.actor import system_actor
 from portal.core.errors import NotFound, PortalError
 from portal.core.permissions import Role
 from portal.notifications import bounces, dsn, outbox
-from portal.notifications.delivery import SmtpMailer, deliver_due
+from portal.notifications.delivery import deliver_due
 from portal.notifications.models import MessageState
+from portal.notifications.smtp.transport import SmtpMailer
 from tests.conftest import make_actor
 from tests.support.scenarios.bounce_reports import make_report, with_date
 from tests.support.scenarios.mail_queue import AT, enqueue_mail, list_message_rows, smtp, use_backend

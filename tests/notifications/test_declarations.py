@@ -9,7 +9,7 @@ import jinja2
 import pytest
 from jinja2 import meta, nodes
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.i18n.dates import DateStyle
 from portal.notifications import mailer, outbox
 from portal.notifications.content import rendering

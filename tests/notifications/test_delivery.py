@@ -12,12 +12,14 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.i18n.messages import LANGUAGES
-from portal.notifications import delivery, leases, mailer
+from portal.notifications import leases, mailer
 from portal.notifications.content import rendering
-from portal.notifications.delivery import InboxMailer, SmtpMailer, deliver_due, render_email
+from portal.notifications.content.rendering import render_email
+from portal.notifications.delivery import InboxMailer, deliver_due
 from portal.notifications.mailer import PermanentMailError, TemporaryMailError
 from portal.notifications.models import MessageState
 from portal.notifications.smtp import transport
+from portal.notifications.smtp.transport import SmtpMailer
 from tests.support.scenarios.mail_queue import (
     AT,
     CONTEXT,
@@ -135,7 +137,7 @@ def test_email_leased_by_dead_worker_is_sent_after_lease_expires(database, inbox
     enqueue_mail()
     db.run(leases.lease_next, system_actor(AT))  # A worker leases the message and dies.
     assert deliver_due(AT + timedelta(seconds=30)) == 0
-    assert deliver_due(AT + delivery.LEASE + timedelta(seconds=1)) == 1
+    assert deliver_due(AT + leases.LEASE + timedelta(seconds=1)) == 1
 
 
 def test_email_template_without_subject_raises_permanent_error(tmp_path, monkeypatch, inbox):

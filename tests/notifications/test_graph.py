@@ -15,13 +15,13 @@ import pytest
 
 from portal import db
 from portal.audit.log import get_log_size
-from portal.config import InvalidSettingError
 from portal.config.mail import read_mail_settings
+from portal.config.variables import InvalidSettingError
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, DatabaseBusyError
 from portal.core.permissions import Role
 from portal.jobs.registry import JobRegistry, Lane
-from portal.members import service as members
+from portal.members.registry.service import set_association
 from portal.notifications import delivery, diagnostics, outbox
 from portal.notifications.content.mime import OutgoingEmail
 from portal.notifications.graph import sign_in, transport
@@ -420,7 +420,7 @@ def test_idle_sign_in_is_renewed_daily_and_its_loss_is_reported_until_repaired(i
 
 
 def test_lost_sign_in_is_not_emailed(installation, microsoft):
-    db.run(members.set_association, after(), **ASSOCIATION, language="en")
+    db.run(set_association, after(), **ASSOCIATION, language="en")
     add_staff("hana@alliance.example", Role.administrator)
     microsoft.expire_secret()
     run_jobs(installation, after())

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from portal import config
+from portal.config.environment import from_environment
 from portal.notifications.diagnostics import check_links
 
 
@@ -18,5 +18,5 @@ from portal.notifications.diagnostics import check_links
     ],
 )
 def test_warning_needs_a_local_url_and_a_mail_server(tmp_path, base_url, mail, warns):
-    settings = replace(config.from_environment({"RENSHO_DATA": str(tmp_path)}), base_url=base_url, mail=mail)
+    settings = replace(from_environment({"RENSHO_DATA": str(tmp_path)}), base_url=base_url, mail=mail)
     assert (base_url in str(check_links(settings))) is warns

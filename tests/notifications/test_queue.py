@@ -259,7 +259,7 @@ def test_email_that_is_never_confirmed_does_not_block_others(inbox, database):
     assert (status().paused_since, status().queued, status().failed) == (None, 0, 1)
 
 
-def test_waiting_codes_go_first_and_share_their_transactions(monkeypatch):
+def test_waiting_codes_go_first_and_share_their_transactions(inbox, database, monkeypatch):
     backend, transactions = use_backend(Backend()), []
     add_many(1)
     for number in range(25):
@@ -274,7 +274,7 @@ def test_waiting_codes_go_first_and_share_their_transactions(monkeypatch):
 
 
 @pytest.mark.variation
-def test_outage_releases_the_codes_that_were_leased_but_not_attempted():
+def test_outage_releases_the_codes_that_were_leased_but_not_attempted(inbox, database):
     use_backend(Backend(None, ConnectionRefusedError()))
     for number in range(4):
         add_code(f"code{number}")

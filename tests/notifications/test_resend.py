@@ -17,6 +17,7 @@ from portal.notifications import outbox
 from portal.notifications.failures import resend
 from portal.notifications.models import Message, MessageState
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.links import open_link
 from tests.conftest import make_actor
 from tests.signoffs.conftest import make_scenario
 from tests.signoffs.requests.helpers import (
@@ -95,9 +96,7 @@ def test_resend_all_requeues_failed_emails_once_with_new_links(site, vote, monke
         ("signoffs/request", True),
     ]
     assert latest_token() != old_token
-    assert (
-        db.read(requests.open_link, anonymous_actor(), token=latest_token()).member_id == vote.member_ids[0]
-    )
+    assert db.read(open_link, anonymous_actor(), token=latest_token()).member_id == vote.member_ids[0]
     logged = sa.select(LogEntry.content).where(LogEntry.kind == "notifications:message:resent")
     assert len(db.read(lambda session, _act: session.scalars(logged).all(), anonymous_actor())) == 3
 

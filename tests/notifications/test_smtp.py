@@ -13,8 +13,8 @@ from urllib.parse import parse_qsl
 import pytest
 
 from portal import db
-from portal.config import InvalidSettingError
 from portal.config.mail import read_mail_settings
+from portal.config.variables import InvalidSettingError
 from portal.core.actor import system_actor
 from portal.core.errors import PortalError
 from portal.lib.http_client import EgressPolicy

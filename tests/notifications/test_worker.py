@@ -8,9 +8,11 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.notifications import delivery
-from portal.notifications.delivery import SmtpMailer, deliver_due, has_due_message
+from portal.notifications.delivery import deliver_due
+from portal.notifications.leases import has_due_message
 from portal.notifications.mailer import TemporaryMailError
 from portal.notifications.models import MessageState
+from portal.notifications.smtp.transport import SmtpMailer
 from tests.support.scenarios.mail_queue import AT, Backend, enqueue_mail, list_message_rows, smtp, use_backend  # noqa: F401 - a fixture
 
 pytestmark = pytest.mark.both_databases

@@ -11,9 +11,10 @@ from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from portal.jobs.registry import JobRegistry, Lane
-from portal.members import service as members
+from portal.members.registry.service import set_association
+from portal.members.seats.service import add_seat
 from portal.ops import alerts, jobs
 from portal.ops.monitoring import checks
 from portal.ops.system.records import Operation, save_record
@@ -34,7 +35,7 @@ def after(days):
 def app(tmp_path, sqlite_database):
     stamp_head_revision(sqlite_database)
     details = {"names": {"en": "Association"}, "address": {}, "contact": "office@fca.example"}
-    db.run(members.set_association, after(-2), code="FCA", **details)
+    db.run(set_association, after(-2), code="FCA", **details)
     return small_app(tmp_path)
 
 
@@ -44,8 +45,8 @@ def installation(app):
 
 
 def add_user(app, name, role=Role.administrator):
-    person = db.run(identity.create_person, after(-2), email=f"{name}@fca.example", name=name, language="en")
-    seat = db.run(members.add_seat, after(-2), person_id=person.id, member_id=None, roles=[role])
+    person = db.run(create_person, after(-2), email=f"{name}@fca.example", name=name, language="en")
+    seat = db.run(add_seat, after(-2), person_id=person.id, member_id=None, roles=[role])
     return client_for(app, person.id, seat.id)
 
 

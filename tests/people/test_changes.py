@@ -12,11 +12,14 @@ from portal.core.errors import Forbidden, ValidationError
 from portal.core.permissions import Role
 from portal.identity.people.service import choose_language
 from portal.members import member_merge
-from portal.members import service as members
 from portal.members.invitations.contacts import invite_contacts
+from portal.members.invitations.service import list_invitations
 from portal.members.models import Member, Seat
 from portal.members.people import service as people
 from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson, list_colleagues
+from portal.members.registry.importer import plan_import
+from portal.members.registry.service import create_member, edit_member, get_member
+from portal.members.registry.validation import MemberRow
 from portal.people.listing import list_people
 from portal.privacy.erasure import preview_erasure
 from portal.signoffs.requests import service as requests
@@ -46,7 +49,7 @@ def colleagues(scenario):
 
 
 def make_kana_contact(scenario, member=0):
-    email = change(scenario, members.get_member, member).contact_email
+    email = change(scenario, get_member, member).contact_email
     change(scenario, people.correct_person, member, email=email, person=KANA)
 
 
@@ -96,7 +99,7 @@ def test_joined_contact_is_invited_at_a_corrected_address(app, vote):
     make_kana_contact(vote)
     update(Member, Member.id == vote.member_ids[0], joined_at=vote.staff.at)
     edit(app, vote, "correct", EMAIL, email="kana@company.example")
-    assert "kana@company.example" in [one.email for one in change(vote, members.list_invitations)]
+    assert "kana@company.example" in [one.email for one in change(vote, list_invitations)]
 
 
 def test_corrected_name_reaches_the_letter_and_ends_nothing(app, vote, kana):
@@ -110,7 +113,7 @@ def test_removing_a_signer_needs_a_choice(app, vote, kana):
     assert edit(app, vote, "remove", EMAIL).status_code == 422
     edit(app, vote, "remove", EMAIL, successor="nobody")
     assert not can_open(app, vote, kana)
-    assert change(vote, members.get_member).contact_email == ""
+    assert change(vote, get_member).contact_email == ""
     assert all(entry.seat and not entry.cases for entry in entries(vote).values())
 
 
@@ -162,7 +165,7 @@ def test_change_email_address_leads_to_the_person_and_invites_again(app, vote):
     (invitation,) = db.run(invite_contacts, vote.staff, member_ids=[vote.member_ids[0]])
     client = client_for(app, vote.staff.person_id)
     post_form(client, f"/invitations/{invitation.id}/address", "title", email=RIN.email)
-    pending = [one.email for one in change(vote, members.list_invitations) if one.state == "pending"]
+    pending = [one.email for one in change(vote, list_invitations) if one.state == "pending"]
     assert pending == [RIN.email]
 
 
@@ -211,7 +214,7 @@ def test_importing_the_export_changes_nothing(app, draft, contacts):
         change(draft, people.add_colleague, member, person=replace(RIN, title="Director", language="ja"))
     data = client_for(app, draft.staff.person_id).get("/members.csv").data
     assert RIN.email.encode() in data
-    plan = db.read(members.plan_import, draft.staff, data=data)
+    plan = db.read(plan_import, draft.staff, data=data)
     assert not plan.problems
     assert [line.changes for line in plan.lines if line.outcome != "same"] == []
 
@@ -252,7 +255,7 @@ def test_removal_names_the_other_companies_of_the_address(app, vote):
     for member in 0, 1:
         make_kana_contact(vote, member)
     page = edit(app, vote, "remove", EMAIL, successor="nobody").text
-    assert f"{EMAIL} is also listed for {change(vote, members.get_member, 1).names['en']}" in page
+    assert f"{EMAIL} is also listed for {change(vote, get_member, 1).names['en']}" in page
 
 
 def open_page(app, scenario, page):
@@ -276,9 +279,9 @@ def test_removal_offers_no_successor_in_japanese(app, vote, kana):
 @pytest.mark.variation
 def test_blanked_contact_whose_address_was_corrected_signs_when_entered_again(draft):
     def set_contact(person):
-        member = change(draft, members.get_member)
-        row = people.with_contact(members.MemberRow.from_view(member), person)
-        change(draft, members.edit_member, row=row, shown=member.digest)
+        member = change(draft, get_member)
+        row = people.with_contact(MemberRow.from_view(member), person)
+        change(draft, edit_member, row=row, shown=member.digest)
 
     set_contact(KANA)
     set_contact(CompanyPerson(""))
@@ -300,8 +303,8 @@ def test_blanked_contact_whose_address_was_corrected_signs_when_entered_again(dr
 )
 def test_add_signer_suggests_only_a_contact_without_an_address(app, draft, address, typed, expected):
     contact = replace(KANA, email=address, language="ja")
-    row = people.with_contact(members.MemberRow(names={"en": "Otter Films Ltd"}), contact)
-    member_id = db.run(members.create_member, draft.staff, row=row).id
+    row = people.with_contact(MemberRow(names={"en": "Otter Films Ltd"}), contact)
+    member_id = db.run(create_member, draft.staff, row=row).id
     client = client_for(app, draft.staff.person_id)
 
     post_form(client, f"/members/{member_id}/people/signer", "email", email=RIN.email, **typed)
@@ -329,8 +332,8 @@ def test_new_signer_at_the_same_mailbox_gets_a_new_request(app, vote, is_contact
 @pytest.mark.variation
 @pytest.mark.parametrize(("name", "is_replaced"), [(RIN.name, True), ("", True), ("kana  MORI", False)])
 def test_another_contact_name_ends_the_mailboxs_requests(app, vote, kana, name, is_replaced):
-    member = change(vote, members.get_member)
-    row = replace(members.MemberRow.from_view(member), contact_name=name)
-    change(vote, members.edit_member, row=row, shown=member.digest)
+    member = change(vote, get_member)
+    row = replace(MemberRow.from_view(member), contact_name=name)
+    change(vote, edit_member, row=row, shown=member.digest)
     assert can_open(app, vote, kana) != is_replaced
     assert entries(vote)[EMAIL].is_signer

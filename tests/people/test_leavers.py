@@ -7,21 +7,23 @@ from datetime import UTC, datetime
 import pytest
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import invite_members
 from portal.core.permissions import Role
 from portal.drafting.imports.reader import import_text
 from portal.home.ical import build_deadline_calendar
-from portal.members import service as members
 from portal.members.invitations.contacts import list_contacts_to_invite
 from portal.members.people import service as people
 from portal.members.people.colleagues import list_colleagues
 from portal.members.people.signers import find_company_signer
-from portal.sending import service as sending
+from portal.members.seats.service import end_seat
+from portal.sending.drafts import create_letter
 from portal.sending.signers import Signer
 from portal.signoffs import emails
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.holders import list_held_cases
-from portal.works import service as works
+from portal.works.fields.work import WorkRow
+from portal.works.lists.service import replace_rows
+from portal.works.submissions.service import submit_list
 from tests.conftest import make_actor
 from tests.signoffs.requests.helpers import configure
 from tests.support.audit import readers
@@ -44,7 +46,7 @@ def leave(acme, page):
     """Remove Kana's account, and ask for her to stay copied wherever the page allows it."""
     if page == "seat":
         db.run(people.choose_signer, acme.staff, member_id=acme.member_id, person=RIN, keep_copied=True)
-        db.run(members.end_seat, acme.staff, seat_id=acme.user.seat_id)
+        db.run(end_seat, acme.staff, seat_id=acme.user.seat_id)
     else:
         getattr(acme, f"open_{page}")()
         acme.submit(keep_copied="y", cases=[])
@@ -80,7 +82,7 @@ def test_removing_the_account_ends_every_copy(acme, page):
 
 
 def test_contact_whose_account_is_removed_neither_signs_nor_gets_notices(acme):
-    db.run(members.end_seat, acme.staff, seat_id=acme.user.seat_id)
+    db.run(end_seat, acme.staff, seat_id=acme.user.seat_id)
     assert db.fetch(find_company_signer, acme.member_id) is None
     notice = {"template": "signoffs/voided", "about": "1", "context": {"signer": RIN.name, "reason": "None"}}
     db.run(emails.notify_company, acme.staff, round_=acme.send(RIN), member_id=acme.member_id, **notice)
@@ -94,7 +96,7 @@ def test_account_that_awaits_removal_keeps_only_its_letter(acme):
     assert list_held(acme) == [True]
     invited = len(list_mail("campaigns/invited"))
     case = {"campaign_id": acme.office.letter.campaign_id, "member_ids": [acme.member_id]}
-    db.run(campaigns.invite_members, acme.staff, **case)
+    db.run(invite_members, acme.staff, **case)
     assert len(list_mail("campaigns/invited")) == invited
     kana = make_actor(Role.signatory, member_id=acme.member_id, person_id=acme.user.person_id)
     assert db.read(build_deadline_calendar, kana).count("BEGIN:VEVENT") == 1
@@ -121,15 +123,13 @@ def send_secret_letter(acme):
     """Send Rin a letter for which she lists a withheld title, and return the ids for its URLs."""
     text = import_text(LETTER.replace("Harbour fees", "Zephyr letter"), markdown=True)
     addressee = {"names": {"en": "Ministry"}}
-    letter = db.run(
-        sending.create_letter, acme.staff, addressee=addressee, imported=text, collects_works=True
-    )
+    letter = db.run(create_letter, acme.staff, addressee=addressee, imported=text, collects_works=True)
     signer = Signer(ACME, RIN.name, RIN.email, acme.member_id)
     view = replace(acme.office, letter=letter).send([signer], appoint=(), copy_colleagues=True)
     rin = make_actor(Role.signatory, member_id=acme.member_id, person_id=acme.staff.person_id)
     target = {"campaign_id": view.campaign_id, "member_id": acme.member_id}
-    db.run(works.replace_rows, rin, rows=[works.WorkRow("Zephyr withheld")], **target)
-    submission = db.run(works.submit_list, rin, consent="withheld", **target)
+    db.run(replace_rows, rin, rows=[WorkRow("Zephyr withheld")], **target)
+    submission = db.run(submit_list, rin, consent="withheld", **target)
     assert (
         "Zephyr withheld"
         in acme.client.get(f"/campaigns/{view.campaign_id}/works/members/{acme.member_id}").text

@@ -7,7 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import end_participation, list_participants
 from portal.core.actor import StepUpProof, step_up_binding, system_actor
 from portal.core.errors import (
     Conflict,
@@ -19,20 +19,35 @@ from portal.core.errors import (
     ValidationError,
 )
 from portal.core.permissions import Permission, Role
-from portal.correspondence import service as correspondence
+from portal.correspondence.inquiries import raise_inquiry
 from portal.correspondence.models import Inquiry
-from portal.members import service as members
+from portal.members.affiliates import add_affiliate
+from portal.members.invitations.service import invite_person
+from portal.members.member_merge import list_merged_entries, resolve_merged_member
 from portal.members.models import Invitation, InvitationState, Member, Merged, Seat, Sister
+from portal.members.registry.service import (
+    DuplicateMemberError,
+    create_member,
+    find_by_slug,
+    find_members_by_name,
+    list_members,
+)
+from portal.members.registry.validation import MemberRow
+from portal.members.seats.service import add_seat, list_seats
 from portal.people import member_merge
 from portal.signoffs import member_merge as signoff_member_merge
-from portal.signoffs import service as signoffs
+from portal.signoffs.countersigning.service import return_letter_to_drafting
+from portal.signoffs.rounds.closing import abandon_letter
+from portal.signoffs.rounds.opening import open_round
 from portal.signoffs.rounds.queries import get_roll
 from portal.works import repository
-from portal.works import service as works
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import WorkKind, WorkListing, WorkRow
+from portal.works.lists.service import get_works_list, replace_rows, save_row
 from portal.works.models import DraftWork, InvalidRow, Submission, UndoRecord, WorksList
+from portal.works.submissions.latest import get_latest_submissions
+from portal.works.submissions.service import submit_list
 from tests.conftest import make_actor
 from tests.members.conftest import inbox  # noqa: F401 - writes email to a folder
 from tests.signoffs.scenario import AT, DEADLINE, build_scenario
@@ -95,10 +110,10 @@ def fill(scenario, index, *entries, submit=None):
     act = scenario.signatories[scenario.member_ids[index]]
     target = {"campaign_id": scenario.campaign_id, "member_id": scenario.member_ids[index]}
     rows = [item if isinstance(item, WorkRow) else make_work_rows(item)[0] for item in entries]
-    db.run(works.replace_rows, act, rows=rows, **target)
+    db.run(replace_rows, act, rows=rows, **target)
     if submit:
-        view = db.read(works.get_works_list, act, **target)
-        db.run(works.submit_list, act, consent=submit, shown=view.version, **target)
+        view = db.read(get_works_list, act, **target)
+        db.run(submit_list, act, consent=submit, shown=view.version, **target)
 
 
 def get_list(scenario, index):
@@ -139,7 +154,7 @@ def test_merge_moves_users_and_invitations_but_not_signing_authority(scenario):
     system = system_actor(AT)
     signatory = scenario.signatories[duplicate_id].person_id
     db.run(
-        members.invite_person,
+        invite_person,
         scenario.staff,
         email="kaori@twin.example",
         name="",
@@ -151,8 +166,8 @@ def test_merge_moves_users_and_invitations_but_not_signing_authority(scenario):
     assert "Signing authority for Signatory 2 must be verified again" in join_messages(plan.moves)
     assert "The invitation to kaori@twin.example" in join_messages(plan.moves)
     merge(scenario)
-    assert db.read(members.list_seats, system, member_id=duplicate_id) == ()
-    seats = {item.person_id: item for item in db.read(members.list_seats, system, member_id=survivor_id)}
+    assert db.read(list_seats, system, member_id=duplicate_id) == ()
+    seats = {item.person_id: item for item in db.read(list_seats, system, member_id=survivor_id)}
     assert signatory in seats
     assert Role.signatory in seats[signatory].granted
     assert Role.signatory not in seats[signatory].roles, "signing authority is not transferable"
@@ -167,9 +182,9 @@ def test_merge_combines_roles_and_revokes_duplicate_invitation(scenario):
     survivor, duplicate = merge_ids(scenario).values()
     system = system_actor(AT)
     person = scenario.signatories[survivor].person_id
-    db.run(members.add_seat, system, person_id=person, member_id=duplicate, roles=[Role.manager])
+    db.run(add_seat, system, person_id=person, member_id=duplicate, roles=[Role.manager])
     db.run(
-        members.invite_person,
+        invite_person,
         scenario.staff,
         email="new@twin.example",
         name="",
@@ -177,7 +192,7 @@ def test_merge_combines_roles_and_revokes_duplicate_invitation(scenario):
         member_id=duplicate,
     )
     db.run(
-        members.invite_person,
+        invite_person,
         scenario.staff,
         email="new@twin.example",
         name="",
@@ -188,9 +203,7 @@ def test_merge_combines_roles_and_revokes_duplicate_invitation(scenario):
         preview(scenario).moving.moves
     )
     merge(scenario)
-    (seat,) = [
-        item for item in db.read(members.list_seats, system, member_id=survivor) if item.person_id == person
-    ]
+    (seat,) = [item for item in db.read(list_seats, system, member_id=survivor) if item.person_id == person]
     assert seat.roles >= {Role.signatory, Role.manager}
     states = {
         item.member_id: item.state for item in rows_where(Invitation, Invitation.email == "new@twin.example")
@@ -219,14 +232,12 @@ def test_merge_fills_missing_identifiers_and_resolves_duplicate_to_survivor(scen
     assert survivor.contact_email == "legal2@example.example"
     assert (merged.slug, merged.corporate_number, merged.lei) == ("company-2", None, None)
     assert merged.left_at == AT
-    slugs = db.read(
-        lambda session, _act: members.find_by_slug(session, ["first", "company-2"]), system_actor(AT)
-    )
+    slugs = db.read(lambda session, _act: find_by_slug(session, ["first", "company-2"]), system_actor(AT))
     assert slugs == {"first": survivor_id, "company-2": survivor_id}
-    assert db.read(members.resolve_merged_member, system_actor(AT), member_id=duplicate_id) == survivor_id
-    (entry,) = db.read(members.list_merged_entries, scenario.staff, member_id=survivor_id)
+    assert db.read(resolve_merged_member, system_actor(AT), member_id=duplicate_id) == survivor_id
+    (entry,) = db.read(list_merged_entries, scenario.staff, member_id=survivor_id)
     assert (entry.member.id, entry.at, entry.by) == (duplicate_id, AT, "事務 局子")
-    listed = db.read(members.list_members, scenario.staff, search="Company")
+    listed = db.read(list_members, scenario.staff, search="Company")
     assert [view.id for view in listed] == [scenario.member_ids[0], survivor_id]
 
 
@@ -264,7 +275,7 @@ def test_merge_transfers_campaign_participation(
     states = {
         item.member_id: item.state.value
         for item in db.read(
-            lambda session, _act: campaigns.list_participants(session, scenario.campaign_id), system_actor(AT)
+            lambda session, _act: list_participants(session, scenario.campaign_id), system_actor(AT)
         )
     }
     assert (states.get(survivor), states.get(duplicate)) == (kept_after, duplicate_after)
@@ -284,7 +295,7 @@ def test_merge_moves_submitted_works_list_as_draft(scenario):
     (submission,) = rows_where(Submission, Submission.member_id == duplicate)
     assert submission.count == 2
     submissions = db.read(
-        lambda session, _act: works.get_latest_submissions(session, scenario.campaign_id), system_actor(AT)
+        lambda session, _act: get_latest_submissions(session, scenario.campaign_id), system_actor(AT)
     )
     assert survivor not in submissions
     assert duplicate not in submissions, "a member that left the campaign has no list in it"
@@ -361,8 +372,8 @@ def test_merge_moves_invalid_rows_and_reopens_the_list(scenario):
     target = {"campaign_id": scenario.campaign_id, "member_id": merge_ids(scenario)["kept_id"]}
     add_invalid_row(scenario, 1)
     version = get_list(scenario, 1).version
-    db.run(works.save_row, act, **target, cells={WorkField.title_main: "宙"}, mends=1, shown=version)
-    db.run(works.submit_list, act, **target, consent=WorkListing.public, shown=get_list(scenario, 1).version)
+    db.run(save_row, act, **target, cells={WorkField.title_main: "宙"}, mends=1, shown=version)
+    db.run(submit_list, act, **target, consent=WorkListing.public, shown=get_list(scenario, 1).version)
     fill(scenario, 2, "星空")
     add_invalid_row(scenario, 2)
     message = "1 row with errors for “Fable Video 2” (the list must be resubmitted)"
@@ -378,12 +389,12 @@ def test_merge_moves_invalid_rows_and_reopens_the_list(scenario):
 def test_merge_moves_inquiries_and_affiliations(scenario):
     survivor, duplicate = merge_ids(scenario).values()
     db.run(
-        correspondence.raise_inquiry,
+        raise_inquiry,
         scenario.signatories[duplicate],
         campaign_id=scenario.campaign_id,
         text="Look.",
     )
-    db.run(members.add_affiliate, scenario.staff, member_id=duplicate, sister_id=scenario.member_ids[0])
+    db.run(add_affiliate, scenario.staff, member_id=duplicate, sister_id=scenario.member_ids[0])
     assert "1 enquiry about AI output" in join_messages(preview(scenario).moving.moves)
     merge(scenario)
     assert [item.member_id for item in rows_where(Inquiry)] == [survivor]
@@ -393,7 +404,7 @@ def test_merge_moves_inquiries_and_affiliations(scenario):
 @pytest.mark.both_databases
 def test_merge_removes_affiliation_between_the_merged_members(scenario):
     survivor, duplicate = merge_ids(scenario).values()
-    db.run(members.add_affiliate, scenario.staff, member_id=duplicate, sister_id=survivor)
+    db.run(add_affiliate, scenario.staff, member_id=duplicate, sister_id=survivor)
     merge(scenario)
     assert rows_where(Sister) == []
 
@@ -466,7 +477,7 @@ def test_merged_member_cannot_be_merged_again(scenario):
 @pytest.mark.variation
 def test_conflicting_participation_answers_block_merge(scenario):
     db.run(
-        campaigns.end_participation,
+        end_participation,
         scenario.signatories[scenario.member_ids[1]],
         campaign_id=scenario.campaign_id,
         member_id=scenario.member_ids[1],
@@ -503,7 +514,7 @@ def test_letter_returned_to_drafting_does_not_block_merge(scenario):
     scenario.open()
     scenario.carry()
     db.run(
-        signoffs.return_letter_to_drafting,
+        return_letter_to_drafting,
         scenario.officers[0],
         round_id=scenario.round.id,
         reason="Too soft.",
@@ -525,7 +536,7 @@ def test_a_superseded_vote_does_not_block_a_merge(scenario, carried):
 @pytest.mark.variation
 def test_abandoned_letter_does_not_block_merge(scenario):
     scenario.open()
-    db.run(signoffs.abandon_letter, scenario.staff, letter_id=scenario.letter_id)
+    db.run(abandon_letter, scenario.staff, letter_id=scenario.letter_id)
     assert_merge_succeeds(scenario)
 
 
@@ -543,7 +554,7 @@ def test_merge_preview_of_unknown_member_raises_not_found(scenario):
 def test_merge_with_stale_preview_is_rejected(scenario):
     digest = preview(scenario).digest
     db.run(
-        members.invite_person,
+        invite_person,
         scenario.staff,
         email="new@twin.example",
         name="",
@@ -602,7 +613,7 @@ def test_concurrent_vote_opening_and_merge_are_serialized(scenario):
     with Meeting(2, patience=0.3).held():
         opened, merged = together(
             lambda: db.run(
-                signoffs.open_round,
+                open_round,
                 scenario.staff,
                 letter_id=scenario.letter_id,
                 rule="2/3",
@@ -629,18 +640,18 @@ def test_concurrent_vote_opening_and_merge_are_serialized(scenario):
 @pytest.mark.both_databases
 def test_duplicate_corporate_number_error_identifies_existing_member(scenario):
     set_member_fields(scenario, corporate_number=("7000012050002", None))
-    row = members.MemberRow(
+    row = MemberRow(
         names={"en": "Anew Inc.", "ja": ""},
         reading="アニュー",
         category="games",
         slug=None,
         corporate_number="7000012050002",
     )
-    with pytest.raises(members.DuplicateMemberError) as caught:
-        db.run(members.create_member, scenario.staff, row=row)
+    with pytest.raises(DuplicateMemberError) as caught:
+        db.run(create_member, scenario.staff, row=row)
     assert caught.value.member_id == scenario.member_ids[1]
     with pytest.raises(ValidationError):
-        db.run(members.create_member, scenario.staff, row=replace(row, corporate_number="123"))
+        db.run(create_member, scenario.staff, row=replace(row, corporate_number="123"))
 
 
 @pytest.mark.parametrize(
@@ -659,9 +670,6 @@ def test_duplicate_corporate_number_error_identifies_existing_member(scenario):
 )
 @pytest.mark.both_databases
 def test_member_name_lookup_matches_spelling_variants_only(scenario, name, matches):
-    similar = db.read(members.find_members_by_name, scenario.staff, names=[name])
+    similar = db.read(find_members_by_name, scenario.staff, names=[name])
     assert ([item.id for item in similar] == [scenario.member_ids[1]]) is matches
-    assert (
-        db.read(members.find_members_by_name, scenario.staff, names=[name], besides=scenario.member_ids[1])
-        == ()
-    )
+    assert db.read(find_members_by_name, scenario.staff, names=[name], besides=scenario.member_ids[1]) == ()

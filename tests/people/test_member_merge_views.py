@@ -8,8 +8,9 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.registry.service import set_association
+from portal.members.seats.service import add_seat
 from tests.identity.pages import Browser, small_app
 from tests.members.conftest import ASSOCIATION, PASSWORD, inbox, make_member  # noqa: F401
 from tests.support.sessions import restore_step_up
@@ -21,16 +22,16 @@ pytestmark = pytest.mark.usefixtures("inbox")
 def app(database, tmp_path):
     act = system_actor(datetime.now(UTC))
     app = small_app(tmp_path)
-    db.run(members.set_association, act, **ASSOCIATION)
+    db.run(set_association, act, **ASSOCIATION)
     person = db.run(
-        identity.create_person,
+        create_person,
         act,
         email="sakura@alliance.example",
         name="雲野 さくら",
         language="en",
         password=PASSWORD,
     )
-    db.run(members.add_seat, act, person_id=person.id, member_id=None, roles=[Role.case_manager])
+    db.run(add_seat, act, person_id=person.id, member_id=None, roles=[Role.case_manager])
     return app
 
 
@@ -49,10 +50,8 @@ def pair(app):
 
 def sign_in_manager(app, member, email="aya@mizuki.example"):
     act = system_actor(datetime.now(UTC))
-    person = db.run(
-        identity.create_person, act, email=email, name="水城 彩", language="en", password=PASSWORD
-    )
-    db.run(members.add_seat, act, person_id=person.id, member_id=member.id, roles=[Role.manager])
+    person = db.run(create_person, act, email=email, name="水城 彩", language="en", password=PASSWORD)
+    db.run(add_seat, act, person_id=person.id, member_id=member.id, roles=[Role.manager])
     browser = Browser(app)
     browser.sign_in(email, PASSWORD)
     return browser

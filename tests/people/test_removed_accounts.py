@@ -9,11 +9,13 @@ from portal import db
 from portal.core.actor import StepUpProof, system_actor
 from portal.core.errors import Conflict, StepUpRequiredError
 from portal.core.permissions import Permission, Role
-from portal.identity import service as identity
+from portal.identity.people.service import get_people
 from portal.members import member_merge
-from portal.members import service as members
+from portal.members.invitations.answers import accept_invitation
 from portal.members.people import access
 from portal.members.people import service as people
+from portal.members.registry.service import get_member
+from portal.members.seats.service import add_seat, list_person_seats
 from portal.signoffs.requests.service import resend_request
 from portal.signoffs.rounds import reminders
 from portal.signoffs.voiding.service import review_approvals
@@ -41,15 +43,15 @@ both_levels = pytest.mark.parametrize("level", ["standard", "strict"])
 
 def give_seat(scenario, person, member=0, role=Role.signatory):
     seat = {"person_id": person.id, "member_id": scenario.member_ids[member], "roles": [role]}
-    db.run(members.add_seat, system_actor(scenario.staff.at), **seat, authority="Director")
+    db.run(add_seat, system_actor(scenario.staff.at), **seat, authority="Director")
 
 
 def list_companies(person):
-    return [seat.member_id for seat in db.fetch(members.list_person_seats, person.id)]
+    return [seat.member_id for seat in db.fetch(list_person_seats, person.id)]
 
 
 def get_staff_email(scenario):
-    return db.fetch(identity.get_people, [scenario.staff.person_id])[scenario.staff.person_id].email
+    return db.fetch(get_people, [scenario.staff.person_id])[scenario.staff.person_id].email
 
 
 def get_staff_code(scenario):
@@ -73,7 +75,7 @@ def kana(draft, level):
 
 
 def preview_successor(client, scenario, email=RIN.email):
-    company = change(scenario, members.get_member).names["en"]
+    company = change(scenario, get_member).names["en"]
     sheet = f"Company\tContact\tEmail\n{company}\t{RIN.name}\t{email}"
     page = post_form(client, "/members/import", "lines", lines=sheet)
     form = lxml.html.fromstring(page.text).get_element_by_id("import")
@@ -242,7 +244,7 @@ def closed(draft, kana):
 def test_confirmed_successor_can_enrol_when_no_letter_is_open(app, closed, page):
     replace_signer(app, closed, page)
     assert "Set up your account" in app.test_client().get(f"/sign/{latest_token()}").text
-    db.run(members.accept_invitation, proven_invitee(latest_token()), token=latest_token(), password=PASSWORD)
+    db.run(accept_invitation, proven_invitee(latest_token()), token=latest_token(), password=PASSWORD)
     assert entries(closed)[RIN.email].seat.roles == {Role.signatory}
 
 

@@ -13,9 +13,9 @@ from portal.identity.models import Person
 from portal.members.invitations.contacts import invite_contacts
 from portal.members.people import service as people
 from portal.members.people.signers import is_company_signer
-from portal.signoffs import service as signoffs
 from portal.signoffs.answers.participation import take_part
 from portal.signoffs.requests.holders import list_held_cases
+from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.signed_works.earlier_lists import _may_read
 from tests.conftest import make_actor
 from tests.signoffs.requests.helpers import configure, latest_token
@@ -70,7 +70,7 @@ def test_account_is_removed_by_default_after_a_step_up(acme, page, level):
 
 
 def end_letter(acme, view):
-    db.run(signoffs.cancel_round, acme.staff, round_id=view.id, reason="No longer needed.")
+    db.run(cancel_round, acme.staff, round_id=view.id, reason="No longer needed.")
 
 
 def list_holders(acme, view):
@@ -184,7 +184,7 @@ def test_make_signer_passes_on_closed_letters_so_that_the_account_can_end(acme):
     acme.join()
     view = acme.send()
     acme.sign(view)
-    db.run(signoffs.close_round, acme.staff, round_id=view.id)
+    db.run(close_round, acme.staff, round_id=view.id)
     acme.open_make_signer()
     acme.submit()
     assert acme.get_roles() is None

@@ -15,8 +15,9 @@ from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, St
 from portal.core.permissions import Role
 from portal.identity import accounts, challenges, sessions
 from portal.identity.models import AccountEvent, SignInSession
-from portal.members import service as members
 from portal.members.models import Association
+from portal.members.registry.service import find_association, update_association_settings
+from portal.members.seats.service import end_seat, list_person_seats
 from portal.notifications import outbox
 from portal.privacy import data_export, erasure, inventory, purge, retention
 from portal.tasks.runner import TASK_RETENTION
@@ -94,9 +95,9 @@ def test_purge_deletes_expired_data_and_logs_counts(scenario):
     query = "SELECT content FROM log_entry WHERE kind = 'desk:data:forgotten'"
     logged = db.read(lambda session, _act: session.scalars(sa.text(query)).all(), act)
     assert [json.loads(content)["payload"] for content in logged] == [expected]
-    association = db.read(members.find_association, act)
+    association = db.read(find_association, act)
     db.run(
-        members.update_association_settings,
+        update_association_settings,
         scenario.staff,
         choices={"kept_mails": 100},
         shown=association.digest,
@@ -167,8 +168,8 @@ def erase(scenario, person_id, **change):
 
 
 def end_seats(scenario, person_id):
-    for seat in db.read(lambda session, _act: members.list_person_seats(session, person_id), scenario.staff):
-        db.run(members.end_seat, scenario.staff, seat_id=seat.id)
+    for seat in db.read(lambda session, _act: list_person_seats(session, person_id), scenario.staff):
+        db.run(end_seat, scenario.staff, seat_id=seat.id)
 
 
 def list_tables_with(*texts):

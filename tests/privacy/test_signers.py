@@ -10,11 +10,13 @@ from portal import db
 from portal.core.errors import NotFound, StepUpRequiredError
 from portal.core.permissions import Role
 from portal.db import Base
-from portal.identity import service as identity
+from portal.identity.people.service import find_person
+from portal.identity.sessions import load_session
 from portal.members.models import Seat
 from portal.people.signers import list_signers
 from portal.privacy import data_export, erasure
 from portal.sending import service as sending
+from portal.sending.drafts import save_signers
 from portal.sending.signers import Signer
 from portal.signoffs.requests import links
 from portal.signoffs.requests import service as requests
@@ -75,7 +77,7 @@ def test_person_without_a_seat_is_found_and_erased(app, vote, history):
 
     assert list_tables_with(EMAIL, "Kana Mori") == set()
     assert "erased.invalid" not in staff.get(member_path).text
-    assert db.read(lambda session, act: identity.load_session(session, session_token, act.at), signer) is None
+    assert db.read(lambda session, act: load_session(session, session_token, act.at), signer) is None
     with pytest.raises(NotFound):
         db.read(links.open_link, anonymous_actor(), token=token)
 
@@ -83,7 +85,7 @@ def test_person_without_a_seat_is_found_and_erased(app, vote, history):
 def test_signer_of_an_unsent_letter_is_found_and_erased(app, make_scenario):
     draft = make_scenario(2, at=anonymous_actor().at)
     signers = [Signer("Tsubaki Films", "Kana Mori", EMAIL)]
-    db.run(sending.save_signers, draft.staff, letter_id=draft.letter_id, signers=signers)
+    db.run(save_signers, draft.staff, letter_id=draft.letter_id, signers=signers)
     staff = client_of(app, draft.staff)
     erase(staff, *find_links(staff, "/search?q=kana+mori", "Kana Mori"))
     assert list_tables_with(EMAIL, "Kana Mori") == set()
@@ -95,7 +97,7 @@ def test_request_for_comments_is_exported_and_erased(app, make_scenario):
     signers = [Signer("Tsubaki Films", "Kana Mori", EMAIL)]
     db.run(sending.circulate_letter, draft.staff, letter_id=draft.letter_id, signers=signers)
     start_code_session(latest_token())
-    person = db.read(lambda session, _act: identity.find_person(session, EMAIL), draft.staff)
+    person = db.read(lambda session, _act: find_person(session, EMAIL), draft.staff)
     exported = db.read(data_export.export_personal_data, make_actor(Role.signatory, person_id=person.id))
     assert [request["name"] for request in exported["signature_requests"]] == ["Kana Mori"]
     erase(client_of(app, draft.staff), f"/people/{person.id}/erase")

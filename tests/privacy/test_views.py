@@ -5,7 +5,8 @@ import os
 from pathlib import Path
 
 from portal import db
-from portal.members import service as members
+from portal.members.registry.service import find_association
+from portal.members.seats.service import end_seat, list_person_seats
 from portal.privacy.retention import CONFIGURABLE_RULES
 from tests.application.small_app import client_of, submit
 from tests.signoffs.scenario import build_scenario
@@ -47,7 +48,7 @@ def test_retention_export_and_erasure_pages_work_for_permitted_roles(app, caplog
     days = {rule.setting: rule.choice[0] for rule in CONFIGURABLE_RULES if rule.setting != "kept_mails"}
     days["kept_account_events"] = 45
     assert submit(administrator, periods, kept_mails="3", **days).status_code == 422
-    digest = db.read(members.find_association, scenario.staff).digest
+    digest = db.read(find_association, scenario.staff).digest
     response = submit(administrator, periods, kept_mails="400", **days, shown=digest)
     assert response.status_code == 303
     assert "400 days" in anonymous.get("/privacy").text
@@ -60,10 +61,8 @@ def test_retention_export_and_erasure_pages_work_for_permitted_roles(app, caplog
 
     save_page("refused", administrator.get(erase_path))
     assert "Remove this user from all organisations" in administrator.get(erase_path).text
-    for seat in db.read(
-        lambda session, _act: members.list_person_seats(session, person.person_id), scenario.staff
-    ):
-        db.run(members.end_seat, scenario.staff, seat_id=seat.id)
+    for seat in db.read(lambda session, _act: list_person_seats(session, person.person_id), scenario.staff):
+        db.run(end_seat, scenario.staff, seat_id=seat.id)
     page = administrator.get(erase_path)
     save_page("erase", page)
     digest = page.text.split('name="shown"')[1].split('value="')[1].split('"')[0]

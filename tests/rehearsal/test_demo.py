@@ -9,21 +9,30 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.config import Settings
+from portal.campaigns.participation import list_participants
+from portal.config.settings import Settings
 from portal.core.actor import system_actor
 from portal.core.errors import PortalError
 from portal.core.permissions import Role
 from portal.correspondence.service import get_correspondence
-from portal.identity import service as identity
+from portal.identity.accounts import disable_account
+from portal.identity.login import service as login
+from portal.identity.login.service import complete_second_step
+from portal.identity.mfa.demo_authenticator import list_demo_codes
+from portal.identity.mfa.verification import SubmittedCredentials
+from portal.identity.sessions import load_session
 from portal.letters.installation import Installation, open_installation
-from portal.members import service as members
+from portal.members.invitations.service import create_first_administrator, list_invitations
+from portal.members.registry.service import list_members, set_association
+from portal.members.seats.service import seat_for_session
 from portal.notifications import delivery, mailer
 from portal.rehearsal import demo, demo_letter, scenario
 from portal.rehearsal.inputs import EXAMPLE
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.frame import get_assurance
+from portal.signoffs.tally import get_tally, get_verdict
 from portal.tasks.service import list_unseen_tasks
-from portal.works import service as works
+from portal.works.submissions.latest import get_latest_submission
 from tests.conftest import make_actor
 from tests.rehearsal.test_demo_sign_in import NON_DEMO_PASSWORD, create_account, now
 
@@ -63,7 +72,7 @@ def test_demo_data_is_created_once_and_sign_in_hints_are_returned_each_time(
     (round_,) = db.read(signoffs.list_campaign_rounds, staff, campaign_id=letter.id)
     rounds = [db.read(signoffs.list_campaign_rounds, staff, campaign_id=one.id)[0] for one in all_campaigns]
     assert {get_assurance(one.frame) for one in rounds} == {"standard"}
-    assert db.read(lambda session, act: signoffs.get_tally(session, round_.id, act.at), staff).unanswered == 1
+    assert db.read(lambda session, act: get_tally(session, round_.id, act.at), staff).unanswered == 1
 
     today = datetime.now(UTC).date()
     cases = [db.read(get_correspondence, staff, campaign_id=one.id, today=today) for one in all_campaigns]
@@ -93,16 +102,12 @@ def test_demo_data_is_created_once_and_sign_in_hints_are_returned_each_time(
 def sign_in(address: str, password: str) -> frozenset[Role]:
     """Sign in and return the roles of the user's active seat."""
     act = system_actor(datetime.now(UTC))
-    step = identity.sign_in(act, email=address, password=password)
-    code = next(entry.code for entry in db.read(identity.list_demo_codes, act) if entry.email == address)
-    signed_in = identity.complete_second_step(
-        act, token=step.token, answer=identity.SubmittedCredentials(code=code or "")
-    )
-    view = db.read(lambda session, _act: identity.load_session(session, signed_in.token, act.at), act)
+    step = login.sign_in(act, email=address, password=password)
+    code = next(entry.code for entry in db.read(list_demo_codes, act) if entry.email == address)
+    signed_in = complete_second_step(act, token=step.token, answer=SubmittedCredentials(code=code or ""))
+    view = db.read(lambda session, _act: load_session(session, signed_in.token, act.at), act)
     assert view is not None
-    seat, _ = db.read(
-        lambda session, _act: members.seat_for_session(session, view.person_id, view.seat_id), act
-    )
+    seat, _ = db.read(lambda session, _act: seat_for_session(session, view.person_id, view.seat_id), act)
     assert seat is not None
     return seat.roles
 
@@ -117,15 +122,15 @@ def test_demo_vote_and_invitations_are_open_and_each_member_is_in_its_configured
     expected = Counter(states.values())
     assert min(expected[state] for state in ("signed", "declined", "submitted", "joined", "invited")) > 0
 
-    participants = db.read(lambda session, _act: campaigns.list_participants(session, campaign_id), staff)
-    name_of = {item.id: item.names["en"] for item in db.read(members.list_members, staff)}
+    participants = db.read(lambda session, _act: list_participants(session, campaign_id), staff)
+    name_of = {item.id: item.names["en"] for item in db.read(list_members, staff)}
     joined = {name_of[item.member_id] for item in participants if item.state == "joined"}
     assert joined == {name for name, state in states.items() if state != "invited"}
 
     (round_,) = db.read(signoffs.list_campaign_rounds, staff, campaign_id=campaign_id)
     assert round_.state == "open"
     assert round_.deadline > staff.at
-    verdict = db.read(lambda session, act: signoffs.get_verdict(session, round_.id, act.at), staff)
+    verdict = db.read(lambda session, act: get_verdict(session, round_.id, act.at), staff)
     assert not verdict.reached
     assert verdict.missing
     assert (verdict.tally.approved, verdict.tally.declined) == (expected["signed"], expected["declined"])
@@ -133,9 +138,7 @@ def test_demo_vote_and_invitations_are_open_and_each_member_is_in_its_configured
         name_of[item.member_id]
         for item in participants
         if db.read(
-            lambda session, _act, item=item: works.get_latest_submission(
-                session, campaign_id, item.member_id
-            ),
+            lambda session, _act, item=item: get_latest_submission(session, campaign_id, item.member_id),
             staff,
         )
     }
@@ -145,8 +148,8 @@ def test_demo_vote_and_invitations_are_open_and_each_member_is_in_its_configured
 
     invitations = [
         item
-        for member in db.read(members.list_members, staff)
-        for item in db.read(members.list_invitations, staff, member_id=member.id)
+        for member in db.read(list_members, staff)
+        for item in db.read(list_invitations, staff, member_id=member.id)
     ]
     assert invitations
     assert not [item.email for item in invitations if item.state == "pending" and item.expired(staff.at)]
@@ -154,7 +157,7 @@ def test_demo_vote_and_invitations_are_open_and_each_member_is_in_its_configured
 
 def add_association() -> None:
     db.run(
-        members.set_association,
+        set_association,
         now(),
         names={"en": "Harbour Guild", "ja": "港組合"},
         code="HG",
@@ -164,7 +167,7 @@ def add_association() -> None:
 
 
 def add_invitation() -> None:
-    db.run(members.create_first_administrator, now(), email="real@association.example", name="Real Admin")
+    db.run(create_first_administrator, now(), email="real@association.example", name="Real Admin")
 
 
 def add_user() -> None:
@@ -179,7 +182,7 @@ def add_disabled_user() -> None:
     person_id = create_account(
         "real@association.example", password=NON_DEMO_PASSWORD, demo_authenticator=False
     )
-    db.run(identity.disable_account, now(), person_id=person_id)
+    db.run(disable_account, now(), person_id=person_id)
 
 
 def add_user_then_demo_account() -> None:
@@ -242,5 +245,5 @@ def test_demo_account_warning_names_enabled_accounts_with_the_published_password
     assert all("rensho person disable EMAIL" in warning.render(language) for language in ("en", "ja"))
 
     for person_id in exposed.values():
-        db.run(identity.disable_account, now(), person_id=person_id)
+        db.run(disable_account, now(), person_id=person_id)
     assert demo.check_demo_accounts(now()) is None

@@ -19,16 +19,22 @@ from portal import db
 from portal.core.actor import Actor, FactorKind, system_actor
 from portal.core.errors import NotFound
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity import sessions
+from portal.identity.accounts import disable_account
+from portal.identity.mfa.demo_authenticator import enrol_demo_authenticator, issue_demo_code
+from portal.identity.people.service import create_person, find_person
+from portal.identity.sessions import SessionView
 from portal.members.invitations.overview import get_join_statuses
+from portal.members.seats.service import list_person_seats
 from portal.rehearsal import demo, demo_letter, scenario
 from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import close_round
 from tests.application import html_checks
 from tests.application.rows import insert
 from tests.application.small_app import small_app, submit
 from tests.conftest import make_actor
 from tests.support.sessions import client_for, ensure_authenticator, restore_step_up
+from tests.support.stubs import replace_function
 from tests.upgrade.client import Browser
 
 USERS = [demo.STAFF_EMAIL, demo.OFFICER_EMAIL, *demo.FEATURED_EMAILS]
@@ -57,11 +63,9 @@ def now() -> Actor:
 
 
 def create_account(email: str, *, password: str = scenario.PASSWORD, demo_authenticator: bool = True) -> str:
-    person = db.run(
-        identity.create_person, now(), email=email, name="試験 花子", language="ja", password=password
-    )
+    person = db.run(create_person, now(), email=email, name="試験 花子", language="ja", password=password)
     if demo_authenticator:
-        db.run(identity.enrol_demo_authenticator, now(), person_id=person.id)
+        db.run(enrol_demo_authenticator, now(), person_id=person.id)
     else:
         ensure_authenticator(person.id)
     return person.id
@@ -94,10 +98,10 @@ def read_form(html: str, field: str) -> dict[str, str]:
     }
 
 
-def load_session(client: FlaskClient) -> identity.SessionView | None:
+def load_session(client: FlaskClient) -> SessionView | None:
     with client.session_transaction() as cookie:
         token = cookie.get("_user_id", "")
-    return db.read(lambda session, act: identity.load_session(session, token, act.at), now())
+    return db.read(lambda session, act: sessions.load_session(session, token, act.at), now())
 
 
 def find_exposed(app: Flask, **request: Any) -> set[str]:
@@ -175,7 +179,7 @@ def test_demo_sign_in_needs_a_csrf_token(app):
 def test_only_the_listed_demo_accounts_can_be_used(app):
     create_account(demo.STAFF_EMAIL, demo_authenticator=False)  # a real user with the same address
     create_account(demo.OFFICER_EMAIL, password=NON_DEMO_PASSWORD)
-    db.run(identity.disable_account, now(), person_id=create_account(demo.FEATURED_EMAILS[0]))
+    db.run(disable_account, now(), person_id=create_account(demo.FEATURED_EMAILS[0]))
     create_account(demo.FEATURED_EMAILS[1])
     create_account("iris@alliance.example")  # a demo account without a button
     client = app.test_client()
@@ -188,7 +192,7 @@ def test_only_the_listed_demo_accounts_can_be_used(app):
 def test_no_demo_code_is_issued_for_a_real_authenticator(database):
     person_id = create_account("real@association.example", demo_authenticator=False)
     with pytest.raises(NotFound):
-        db.run(identity.issue_demo_code, now(), person_id=person_id)
+        db.run(issue_demo_code, now(), person_id=person_id)
 
 
 @pytest.mark.integration
@@ -206,7 +210,7 @@ def test_switching_demo_users_quickly_is_not_rate_limited(app):
 @pytest.mark.variation
 def test_demo_sign_in_fails_if_the_authenticator_code_is_wrong(app, monkeypatch):
     create_account(demo.STAFF_EMAIL)
-    monkeypatch.setattr(identity, "issue_demo_code", lambda *_args, **_kwargs: "wrong")
+    replace_function(monkeypatch, issue_demo_code, lambda *_args, **_kwargs: "wrong")
     client = app.test_client()
     assert click_button(client, demo.STAFF_EMAIL).status_code == 422
     assert load_session(client) is None
@@ -260,7 +264,7 @@ def test_step_up_form_links_to_the_demo_codes_only_for_local_requests(app):
 
 def act_as(email: str) -> Actor:
     seats = db.read(
-        lambda session, _act: members.list_person_seats(session, identity.find_person(session, email).id),
+        lambda session, _act: list_person_seats(session, find_person(session, email).id),
         now(),
     )
     return scenario.actor_for_seat(seats[0], datetime.now(UTC))
@@ -281,7 +285,7 @@ def test_demo_visitor_approves_countersigns_and_issues_without_typing_credential
 
     consents = {"text": "y", "mandate": "y", "naming": "public", "listing": "public"}
     confirm(demo.FEATURED_EMAILS[1], f"/rounds/{vote.id}/sign", decision="approve", **consents)
-    db.run(signoffs.close_round, act_as(demo.STAFF_EMAIL), round_id=vote.id)
+    db.run(close_round, act_as(demo.STAFF_EMAIL), round_id=vote.id)
     click_button(client, demo.OFFICER_EMAIL)
     refusal_form = read_form(client.get(f"/rounds/{vote.id}").text, "refuse-password")
     assert refusal_form["refuse-password"] == scenario.PASSWORD

@@ -11,7 +11,8 @@ from portal.core.i18n.categories import is_industry_category
 from portal.document.inline import join_text, parse_inline
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.members import names
-from portal.members import service as members
+from portal.members.registry.spreadsheet import read_members_csv
+from portal.members.registry.validation import MemberRow
 from portal.rehearsal.inputs import build_addressee, read_rehearsal_input
 from tests.drafting.letters import ENGLISH, FINISHED, GERMAN, JAPANESE, export_to_word, import_document
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
@@ -61,16 +62,14 @@ def test_blank_or_unprintable_recipient_is_rejected(recipient):
 
 
 def test_contact_column_is_read_as_email_only_if_there_is_no_email_column():
-    parsed = members.read_members_csv(TABLE.encode())
+    parsed = read_members_csv(TABLE.encode())
     assert (parsed.problems, parsed.ignored) == ((), ())
     assert parsed.rows[0].contact_email == "aiko@harbour.example"
-    assert (
-        members.read_members_csv(b"Company,Contact\nA,a@a.example\n").rows[0].contact_email == "a@a.example"
-    )
+    assert read_members_csv(b"Company,Contact\nA,a@a.example\n").rows[0].contact_email == "a@a.example"
 
 
 def test_members_without_a_category_sort_last_and_form_no_category():
-    rows = [members.MemberRow({"en": "A"}), members.MemberRow({"en": "B"}, category="music")]
+    rows = [MemberRow({"en": "A"}), MemberRow({"en": "B"}, category="music")]
     assert names.sort_members(rows, "category") == (rows[1], rows[0])
     assert not is_industry_category("")
 

@@ -18,8 +18,9 @@ from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import brief_from_toml
 from portal.reports import stats
-from portal.signoffs import service as signoffs
-from portal.signoffs.service import Visibility
+from portal.signoffs.models import Visibility
+from portal.signoffs.rounds.closing import cancel_round
+from portal.signoffs.tally import get_verdict
 from portal.status.progress import get_campaign_status
 from portal.works.fields.work import WorkKind, WorkRow
 from tests.application.html_checks import page, text_of
@@ -132,14 +133,14 @@ def test_stats_count_works_by_kind_year_and_territory(database):
 
 @pytest.mark.variation
 def test_stats_exclude_draft_and_returned_works_lists(database):
-    from portal.works import service as works
+    from portal.works.submissions.review import return_submission
 
     scenario = make_works_scenario()
     submission = scenario.submit_works(scenario.one, WorkRow("A", kind=WorkKind.tv))
     scenario.fill(scenario.other, WorkRow("B", kind=WorkKind.film))
     assert collect_stats(scenario).works.total == 1
     db.run(
-        works.return_submission,
+        return_submission,
         scenario.staff,
         **scenario.scope(scenario.one),
         submission_id=submission.id,
@@ -271,7 +272,7 @@ def test_best_case_tally_does_not_count_declines_as_approvals(database):
 def evaluate_prospects(session, round_id, at):
     from portal.signoffs import tally
 
-    assert signoffs.get_verdict(session, round_id, at) == tally.evaluate_prospects(session, round_id, at)[0]
+    assert get_verdict(session, round_id, at) == tally.evaluate_prospects(session, round_id, at)[0]
     return tally.evaluate_prospects(session, round_id, at)
 
 
@@ -302,7 +303,5 @@ def test_board_shows_letter_under_vote_rather_than_newer_draft(app):
     brief = brief_from_toml(EXAMPLE.encode())
     newer = db.run(drafting.create_letter, scenario.staff, campaign_id=scenario.campaign_id, brief=brief)
     assert board_letter_id() == scenario.letter_id
-    db.run(
-        signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="The text has to change."
-    )
+    db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="The text has to change.")
     assert board_letter_id() == newer.id

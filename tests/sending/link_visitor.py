@@ -10,9 +10,11 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.drafting.imports.reader import import_text
-from portal.notifications import delivery, mailer
+from portal.notifications import mailer
+from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
 from portal.sending import service as sending
+from portal.sending.drafts import create_letter
 from portal.sending.signers import read_signer_table
 from tests.application.html_checks import ValidatingClient
 from tests.signoffs.requests.helpers import anonymous_actor
@@ -31,7 +33,7 @@ def read_mail(address):
         lambda session, _act: session.scalars(query.order_by(Message.id)).all(), anonymous_actor()
     ):
         values = {**row.context, **(mail.decrypt(row.secret) if row.secret else {})}
-        texts.append("\n".join(delivery.render_email(row.template, row.language, values, mail)))
+        texts.append("\n".join(render_email(row.template, row.language, values, mail)))
     return texts
 
 
@@ -88,7 +90,7 @@ def letter(app, office):
     imported = import_text(LETTER, markdown=True)
     addressee = {"names": {"en": "Ministry"}}
     office.letter = db.run(
-        sending.create_letter, office.staff, addressee=addressee, imported=imported, collects_works=True
+        create_letter, office.staff, addressee=addressee, imported=imported, collects_works=True
     )
     restore_step_up(app)
     return office

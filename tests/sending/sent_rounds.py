@@ -1,8 +1,8 @@
 """Read the rounds of a letter that was sent."""
 
 from portal import db
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.queries import list_letter_rounds
 
 
 def list_rounds(office):
-    return db.read(lambda session, _act: signoffs.list_letter_rounds(session, office.letter.id), office.staff)
+    return db.read(lambda session, _act: list_letter_rounds(session, office.letter.id), office.staff)

@@ -6,7 +6,8 @@ import lxml.html
 import sqlalchemy as sa
 
 from portal import db
-from portal.notifications import delivery, mailer
+from portal.notifications import mailer
+from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
 from portal.signoffs.sign_on import links
 from tests.signoffs.requests.helpers import anonymous_actor
@@ -53,7 +54,7 @@ def read_emails(template):
     )
     sender = mailer.get_mailer()
     contexts = ({**context, **(sender.decrypt(secret) if secret else {})} for context, secret in rows)
-    return ["\n".join(delivery.render_email(template, "en", context, sender)[:2]) for context in contexts]
+    return ["\n".join(render_email(template, "en", context, sender)[:2]) for context in contexts]
 
 
 def open_link(office, **options):

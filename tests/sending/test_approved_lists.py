@@ -7,9 +7,9 @@ import time_machine
 
 from portal import db
 from portal.evidence.service import add_exhibit
-from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.rounds.reopening import reopen_round
 from portal.web.installation import current_installation
 from tests.sending.link_visitor import JANE, Visitor, letter, read_mail, revise
@@ -48,7 +48,7 @@ def test_list_stays_locked_when_signing_is_reopened(app, letter):
     view = letter.send(rule="1", pause_at_deadline=True)
     omar = ask_for_list(app, letter, view).start_session()
     Visitor(app).sign()
-    db.run(signoffs.close_round, letter.staff, round_id=view.id)
+    db.run(close_round, letter.staff, round_id=view.id)
     db.run(reopen_round, letter.staff, round_id=view.id, deadline=view.deadline + timedelta(days=1))
     assert "only its signer can change" in omar.open(f"/rounds/{view.id}/works").text
 

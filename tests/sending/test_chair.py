@@ -8,10 +8,12 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person, find_person
+from portal.identity.sso.providers import may_act_for
 from portal.members.invitations.officers import list_invited_officers, remind_invited_officers
-from portal.signoffs import service as signoffs
+from portal.members.invitations.service import invite_person
+from portal.members.seats import service as seats
+from portal.signoffs.rounds.closing import close_round
 from tests.application.small_app import client_of
 from tests.conftest import make_actor
 from tests.sending.link_visitor import JANE, Visitor, circulate, read_mail
@@ -19,23 +21,24 @@ from tests.signoffs.requests.helpers import configure
 from tests.signoffs.views.browsing import Page
 from tests.support.scenarios.office import ROLES
 from tests.support.sessions import client_for
+from tests.support.stubs import replace_function
 
 
 def add_seat(office, role, member_id=None):
     """Give Jane, who signs for Acme, a seat."""
     system = system_actor(office.staff.at)
-    person = db.fetch(identity.find_person, JANE) or db.run(
-        identity.create_person, system, email=JANE, name="Jane Smith", language="en"
+    person = db.fetch(find_person, JANE) or db.run(
+        create_person, system, email=JANE, name="Jane Smith", language="en"
     )
     seat = db.run(
-        members.add_seat, system, person_id=person.id, member_id=member_id, roles=[role], authority="Director"
+        seats.add_seat, system, person_id=person.id, member_id=member_id, roles=[role], authority="Director"
     )
     return person.id, seat.id
 
 
 def invite_officer(office, email=JANE, name="Jane Smith"):
     db.run(
-        members.invite_person,
+        invite_person,
         office.staff,
         email=email,
         name=name,
@@ -51,7 +54,7 @@ def test_approval_renews_the_invitation_of_an_officer_who_is_needed(app, office,
     invite_officer(office)
     sent = office.send(f"ACME, Jane Smith, {JANE}", officers_needed=needed)
     Visitor(app).sign()
-    db.run(signoffs.close_round, office.staff, round_id=sent.id)
+    db.run(close_round, office.staff, round_id=sent.id)
     assert ("is ready for you to countersign" in "".join(read_mail(JANE))) is is_renewed
 
 
@@ -132,7 +135,7 @@ def test_each_role_shows_the_others_task_only_if_the_session_may_act_for_it(app,
     assert officer.get("/").text.count("Waiting for you at") == 1
     Visitor(app, "orla@boyne.example").sign()
     db.run(
-        signoffs.close_round,
+        close_round,
         make_actor(*ROLES, person_id=office.staff.person_id, at=datetime.now(UTC)),
         round_id=view.id,
     )
@@ -142,5 +145,5 @@ def test_each_role_shows_the_others_task_only_if_the_session_may_act_for_it(app,
     }
     target = company_page.html.xpath("//form[contains(., 'Review and countersign')]//*[@name='next']/@value")
     assert officer.get(target[0], headers=referrer, follow_redirects=True).status_code == 200
-    monkeypatch.setattr(identity, "may_act_for", lambda *_, **__: False)
+    replace_function(monkeypatch, may_act_for, lambda *_, **__: False)
     assert "Review and countersign" not in signer.get("/").text

@@ -6,8 +6,9 @@ import pytest
 
 from portal import db
 from portal.core.errors import ValidationError
-from portal.sending.service import Signer, circulate_letter
-from portal.signoffs.service import cancel_round
+from portal.sending.service import circulate_letter
+from portal.sending.signers import Signer
+from portal.signoffs.rounds.closing import cancel_round
 from tests.application.small_app import client_of
 from tests.sending.review_page import click
 from tests.signoffs.scenario import BOTH_LEVELS, build_scenario

@@ -11,15 +11,16 @@ from portal.core.errors import Forbidden, NotFound
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.jobs.models import Job
-from portal.members import service as members
 from portal.members.models import Colleague
 from portal.members.people.access import ACCESS_ENDED_JOB, end_access
+from portal.members.registry.service import edit_member, load_member
+from portal.members.registry.validation import MemberRow
 from portal.signoffs import jobs
-from portal.signoffs import service as signoffs
 from portal.signoffs.requests import links, mailbox
 from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.extension import extend_round
-from portal.works import service as works
+from portal.works.lists.service import replace_rows
 from tests.sending.link_visitor import JANE, Visitor, circulate, find_last, letter, read_mail, revise
 from tests.sending.review_page import open_review, press, site
 from tests.signoffs.requests.helpers import anonymous_actor, configure, start_code_session
@@ -45,9 +46,9 @@ def add_colleague(office, email=OMAR, name="Omar Diaz"):
 
 
 def set_contact(office, email):
-    member = db.fetch(members.load_member, office.members["Acme, Inc."])
-    row = replace(members.MemberRow.from_view(member), contact_email=email, contact_name="Jane Smith")
-    db.run(members.edit_member, office.staff, member_id=member.id, row=row, shown=member.digest)
+    member = db.fetch(load_member, office.members["Acme, Inc."])
+    row = replace(MemberRow.from_view(member), contact_email=email, contact_name="Jane Smith")
+    db.run(edit_member, office.staff, member_id=member.id, row=row, shown=member.digest)
 
 
 def settle_endings(office):
@@ -126,7 +127,7 @@ def test_colleague_comments_and_gives_the_list_until_the_company_signs(app, sent
     assert "has not answered" not in omar.text
     act = actor_at(app, start_code_session(get_token(OMAR)), f"/rounds/{sent.round.id}/sign")
     with pytest.raises(Forbidden):
-        db.run(works.replace_rows, act, campaign_id=sent.letter.campaign_id, member_id=act.member_id, rows=[])
+        db.run(replace_rows, act, campaign_id=sent.letter.campaign_id, member_id=act.member_id, rows=[])
     assert "only its signer can change" in omar.open(f"/rounds/{sent.round.id}/works").text
     assert (
         "only its signer can change" in Visitor(app, OMAR).press("Upload your works list").enter_code().text
@@ -153,7 +154,7 @@ def test_colleague_gets_changes_but_no_reminders(sent):
     view = revise(sent)
     assert "the letter has changed" in read_mail(OMAR)[-1]
     assert is_live(first)
-    db.run(signoffs.cancel_round, sent.staff, round_id=view.id, reason="Overtaken")
+    db.run(cancel_round, sent.staff, round_id=view.id, reason="Overtaken")
     assert OMAR in list_recipients("signoffs/cancelled")
 
 
@@ -282,7 +283,7 @@ def test_new_address_gets_a_link_and_learns_that_the_company_has_signed(app, let
     view = letter.send()
     Visitor(app).sign()
     if not is_open:
-        db.run(signoffs.cancel_round, letter.staff, round_id=view.id, reason="Overtaken")
+        db.run(cancel_round, letter.staff, round_id=view.id, reason="Overtaken")
     set_contact(letter, NEW)
     settle_endings(letter)
     (email,) = read_mail(NEW)
@@ -316,9 +317,9 @@ def test_new_address_is_asked_to_confirm_a_name_that_changed_with_it(app, letter
     set_contact(letter, JANE)
     letter.send()
     Visitor(app).sign()
-    member = db.fetch(members.load_member, letter.members["Acme, Inc."])
-    row = replace(members.MemberRow.from_view(member), contact_email=NEW, names={"en": "Wren Ltd"})
-    db.run(members.edit_member, letter.staff, member_id=member.id, row=row, shown=member.digest)
+    member = db.fetch(load_member, letter.members["Acme, Inc."])
+    row = replace(MemberRow.from_view(member), contact_email=NEW, names={"en": "Wren Ltd"})
+    db.run(edit_member, letter.staff, member_id=member.id, row=row, shown=member.digest)
     jobs._handle_member_renamed(system_actor(letter.staff.at), {"member_id": member.id})
     settle_endings(letter)
     assert list_recipients("signoffs/name_corrected") == [NEW]

@@ -3,9 +3,11 @@
 import pytest
 
 from portal import db
-from portal.members import service as members
 from portal.members.names import sort_members
-from portal.sending import service as sending
+from portal.members.registry.service import create_member, list_members
+from portal.members.registry.validation import MemberRow
+from portal.sending.drafts import list_signers, save_signers
+from portal.sending.review import build_review
 from portal.sending.signer_table import SignerTable
 from portal.sending.signers import read_signer_table
 
@@ -44,15 +46,15 @@ def test_another_company_does_not_inherit_the_reading():
 
 def test_valid_readings_reach_review_and_members_that_have_none(office):
     for name, reading in (("山川食品", ""), ("梅里食品", "ウメサト")):
-        row = members.MemberRow(names={"ja": name}, reading=reading)
-        db.run(members.create_member, office.staff, row=row, require_reading=False)
+        row = MemberRow(names={"ja": name}, reading=reading)
+        db.run(create_member, office.staff, row=row, require_reading=False)
     scope = {"letter_id": office.letter.id}
-    db.run(sending.save_signers, office.staff, signers=read_signer_table(SHEET).signers, **scope)
-    signers = db.read(sending.list_signers, office.staff, **scope)
-    review = db.read(sending.build_review, office.staff, signers=signers, **scope)
+    db.run(save_signers, office.staff, signers=read_signer_table(SHEET).signers, **scope)
+    signers = db.read(list_signers, office.staff, **scope)
+    review = db.read(build_review, office.staff, signers=signers, **scope)
     office.send(signers)
     expected = ["アオバ", "ウメサト", "ヤマカワ", ""]
-    for companies in (review.lines, db.read(members.list_members, office.staff)):
+    for companies in (review.lines, db.read(list_members, office.staff)):
         listed = [company for company in companies if company.names.get("ja", "").endswith("食品")]
         assert [company.reading for company in sort_members(listed, "gojuon")] == expected
     assert set(office.column("SELECT reading FROM roll_entry")) == set(expected)

@@ -8,13 +8,16 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import NotFound, StepUpRequiredError
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.dto import SeatView
 from portal.members.member_merge import merge_entry
 from portal.members.people import replacement
 from portal.members.people import service as people
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
 from portal.members.people.signers import appoint_signer, find_company_signer
+from portal.members.registry.service import create_member
+from portal.members.registry.validation import MemberRow
+from portal.members.seats.service import add_seat, end_seat, list_active_seats
 from portal.signoffs.requests.former_signers import settle_replaced
 from tests.conftest import make_actor
 
@@ -28,8 +31,8 @@ class _Company:
 
     def __init__(self, office, name: str, contact_email: str = CONTACT.email) -> None:
         self.staff = office.staff
-        row = members.MemberRow({"en": name}, contact_email=contact_email)
-        self.id = db.run(members.create_member, self.staff, row=row).id
+        row = MemberRow({"en": name}, contact_email=contact_email)
+        self.id = db.run(create_member, self.staff, row=row).id
 
     def run(self, use_case, **arguments):
         return db.run(use_case, self.staff, member_id=self.id, **arguments)
@@ -40,11 +43,11 @@ class _Company:
     def absorb(self, duplicate: "_Company") -> None:
         db.run(merge_entry, self.staff, twin_id=duplicate.id, kept_id=self.id)
 
-    def add_user(self, person: CompanyPerson) -> members.SeatView:
+    def add_user(self, person: CompanyPerson) -> SeatView:
         system = system_actor(self.staff.at)
-        user = db.run(identity.create_person, system, email=person.email, name=person.name, language="en")
+        user = db.run(create_person, system, email=person.email, name=person.name, language="en")
         seat = {"person_id": user.id, "member_id": self.id, "roles": [Role.signatory]}
-        return db.run(members.add_seat, system, **seat, authority="Director")
+        return db.run(add_seat, system, **seat, authority="Director")
 
     def find_signer(self) -> str | None:
         signer = db.fetch(find_company_signer, self.id)
@@ -101,16 +104,16 @@ def test_merge_leaves_out_the_account_and_copies_of_a_removed_address(company, d
     duplicate.run(people.add_colleague, person=KANA)
     duplicate.add_user(KANA)
     company.absorb(duplicate)
-    assert not db.fetch(members.list_active_seats, company.id)
+    assert not db.fetch(list_active_seats, company.id)
     assert not db.fetch(list_colleagues).get(company.id)
 
 
 def test_removing_a_user_ends_only_their_own_appointment(company):
     signer, other = company.add_user(KANA), company.add_user(RIN)
     company.appoint(KANA)
-    db.run(members.end_seat, company.staff, seat_id=other.id)
+    db.run(end_seat, company.staff, seat_id=other.id)
     assert company.find_signer() == KANA.email
-    db.run(members.end_seat, company.staff, seat_id=signer.id)
+    db.run(end_seat, company.staff, seat_id=signer.id)
     assert company.find_signer() == CONTACT.email
 
 
@@ -145,7 +148,7 @@ def test_replaced_signers_account_ends_unless_they_are_chosen_again(company, is_
     if is_chosen_again:
         company.appoint(KANA)
     company.run(settle_replaced)
-    assert bool(db.fetch(members.list_active_seats, company.id)) == is_chosen_again
+    assert bool(db.fetch(list_active_seats, company.id)) == is_chosen_again
 
 
 def test_retiring_a_signers_account_needs_step_up_and_a_role_at_that_company(company, duplicate):

@@ -9,7 +9,7 @@ from portal import db
 from portal.core.errors import Forbidden, StepUpRequiredError
 from portal.core.permissions import Role
 from portal.home.search import search_all
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from portal.members.models import Seat
 from portal.privacy.data_export import export_for_person
 from portal.signoffs.emails import notify_staff
@@ -45,7 +45,7 @@ def test_search_leads_to_the_export_of_a_sign_on_signature(app, office, as_membe
 
 
 def test_only_administrators_find_and_export_a_former_user(app, office):
-    person = db.run(identity.create_person, office.staff, email="ida@old.example", name="Ida", language="en")
+    person = db.run(create_person, office.staff, email="ida@old.example", name="Ida", language="en")
     assert find_link(client_of(app, office.staff), person.email) == f"/people/{person.id}/erase"
     target = {"person_id": person.id, "shown": ""}
     assert db.run(export_for_person, office.staff, **target)["account"]["name"] == "Ida"

@@ -8,8 +8,9 @@ import pytest
 from flask import render_template_string
 
 from portal import db
-from portal.identity.service import get_people
-from portal.signoffs import service as signoffs
+from portal.identity.people.service import get_people
+from portal.signoffs.models import Decision
+from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.rounds.earlier_signers import list_earlier_signers
 from portal.signoffs.rounds.reminders import send_manual_reminders
 from portal.signoffs.signed_works.entries import list_entries
@@ -34,7 +35,7 @@ def read_answers(app, letter, view):
 def test_status_reports_a_signature_from_before_the_same_text_was_resent(app, letter):
     view = letter.send()
     Visitor(app).sign()
-    db.run(signoffs.cancel_round, letter.staff, round_id=view.id, reason="The deadline is wrong.")
+    db.run(cancel_round, letter.staff, round_id=view.id, reason="The deadline is wrong.")
     assert read_answers(app, letter, letter.send())[0] == "Signed before resending Yet to sign again"
 
 
@@ -59,7 +60,7 @@ def test_staff_and_the_receipt_report_a_signature_on_the_old_text(app, letter):
         "Signed the earlier text Yet to sign again",
         "Not answered",
     ]
-    db.run(signoffs.close_round, letter.staff, round_id=view.id)
+    db.run(close_round, letter.staff, round_id=view.id)
     assert read_answers(app, letter, view)[0] == "Signed the earlier text Did not sign again"
     assert read_names() == ["Acme, Inc."]
     assert "The letter has changed since" not in dan.open(dan.path).text
@@ -71,16 +72,14 @@ def test_listing_follows_the_last_choice_and_ends_with_signing(app, letter):
     jane.open(jane.link).press("Approve and sign", title="Counsel", naming="unnamed")
     view = revise(letter)
     assert "2 works are not listed." in jane.open(jane.link).text
-    db.run(signoffs.cancel_round, letter.staff, round_id=view.id, reason="Settled")
+    db.run(cancel_round, letter.staff, round_id=view.id, reason="Settled")
     assert "Your list has 2 works" in jane.open(jane.link).text
     assert "not listed" not in jane.text
 
 
 def test_correction_outdates_only_the_signature_that_did_not_allow_it(site):  # noqa: F811
     scenario, deadline = site.scenario, site.scenario.staff.at + timedelta(days=14)
-    db.run(
-        signoffs.cancel_round, scenario.staff, round_id=scenario.open(deadline=deadline).id, reason="Early."
-    )
+    db.run(cancel_round, scenario.staff, round_id=scenario.open(deadline=deadline).id, reason="Early.")
     scenario.open(deadline=deadline)
     scenario.sign(0)
     scenario.sign(1, consents={**CONSENTS, "corrections": False})
@@ -96,9 +95,9 @@ def test_status_reports_other_answers_from_an_earlier_round(site):  # noqa: F811
     first = scenario.open(rule="1", deadline=deadline)
     scenario.sign(0)
     scenario.withdraw(0)
-    scenario.sign(1, signoffs.Decision.decline, reason="Too soon.")
-    scenario.sign(2, signoffs.Decision.abstain)
-    db.run(signoffs.cancel_round, scenario.staff, round_id=first.id, reason="Early.")
+    scenario.sign(1, Decision.decline, reason="Too soon.")
+    scenario.sign(2, Decision.abstain)
+    db.run(cancel_round, scenario.staff, round_id=first.id, reason="Early.")
     answers = read_answers(site.app, scenario, scenario.open(deadline=deadline))
     assert answers == ["Withdrew earlier", "Declined earlier", "Abstained earlier"]
 
@@ -114,7 +113,7 @@ def test_officer_sees_the_corrected_recipient_and_who_objected(site):  # noqa: F
     submit_objection(scenario, 1)
     scenario.sign(0)
     assert read_answers(site.app, scenario, view).count("Objected to a correction") == 1
-    db.run(signoffs.close_round, scenario.staff, round_id=view.id)
+    db.run(close_round, scenario.staff, round_id=view.id)
     page = lxml.html.fromstring(site.get(scenario.officers[0], f"/rounds/{view.id}"))
     text = page.get_element_by_id("letter-contents").getparent().text_content()
     assert "Companies that objected to a correction" in text

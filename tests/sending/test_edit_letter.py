@@ -19,11 +19,13 @@ from portal.core.errors import StepUpRequiredError, ValidationError
 from portal.core.permissions import Role
 from portal.drafting import working_copy
 from portal.evidence import service as evidence
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.seats.service import add_seat
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.rounds import progress
+from portal.signoffs.rounds.closing import close_round
+from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from tests.conftest import make_actor
 from tests.sending.link_visitor import JANE, read_mail
 from tests.sending.review_page import site  # noqa: F401 - a fixture
@@ -53,10 +55,8 @@ class Vote:
     def add_user(self, member_id, role):
         def add(session, act):
             email = f"{member_id or 'colleague'}@users.example"
-            person = identity.create_person(session, act, email=email, name="Kim Roe", language="en")
-            members.add_seat(
-                session, act, person_id=person.id, member_id=member_id, roles=[role], authority="CEO"
-            )
+            person = create_person(session, act, email=email, name="Kim Roe", language="en")
+            add_seat(session, act, person_id=person.id, member_id=member_id, roles=[role], authority="CEO")
             return make_actor(
                 role, person_id=person.id, member_id=member_id, at=act.at, person_name=person.name
             )
@@ -64,7 +64,7 @@ class Vote:
         return db.run(add, system_actor(self.staff.at))
 
     def sign(self, index, corrections="y"):
-        act = self.add_user(self.read(signoffs.get_roll, self.id)[index].member_id, Role.signatory)
+        act = self.add_user(self.read(get_roll, self.id)[index].member_id, Role.signatory)
         page = f"{self.path}/sign"
         self.site.post(
             act, page, decision="approve", text="y", mandate="y", naming="public", corrections=corrections
@@ -176,7 +176,7 @@ def test_deadline_is_extended_to_cover_the_objection_period(site):  # noqa: F811
 @pytest.mark.integration
 def test_staff_choose_the_objection_period_and_see_who_must_sign_again(vote):
     vote.sign(0, corrections="")
-    deadline, name = vote.round.deadline, vote.read(signoffs.get_roll, vote.id)[0].names["en"]
+    deadline, name = vote.round.deadline, vote.read(get_roll, vote.id)[0].names["en"]
     assert f"<li>{name}</li>" in vote.edit("feees", "fees").text
     for hours in "1", "1000", "soon":
         page = vote.submit(422, hours=hours).text
@@ -327,9 +327,7 @@ def test_exhibit_added_during_signing_is_sent_without_rewording_the_letter(vote)
     page = vote.site.app.test_client().get(re.search(r"/sign/[\w.-]+", email)[0]).text
     assert "Exhibit 1 was added." in page
     assert "View exhibits" in page
-    [second] = [
-        view for view in vote.read(signoffs.list_letter_rounds, first.letter_id) if view.state == "open"
-    ]
+    [second] = [view for view in vote.read(list_letter_rounds, first.letter_id) if view.state == "open"]
     assert [exhibit["title"] for exhibit in second.frame["exhibits"]] == [clip["title"]]
     assert "0 of 2 signed" in vote.get(f"/rounds/{second.id}")
     assert "Not in the letter" not in vote.get(exhibits)
@@ -436,7 +434,7 @@ def test_other_recipient_is_sent_by_asking_everyone_again(vote):
     assert "exhibits" not in email
     page = vote.site.app.test_client().get(re.search(r"/sign/[\w-]+", email)[0], follow_redirects=True).text
     assert re.search(rf"{changed}.*Addressed to.*22 Quay Street", page, re.DOTALL)
-    second = vote.read(signoffs.list_letter_rounds, first.letter_id)[0]
+    second = vote.read(list_letter_rounds, first.letter_id)[0]
     assert second.frame["addressee"]["address"] == {"en": ["22 Quay Street"]}
     status = vote.get(f"/rounds/{second.id}")
     assert "0 of 2 signed" in status
@@ -466,7 +464,7 @@ def test_reason_for_a_revision_is_required_once_someone_has_signed(vote):
 def test_approved_letter_warns_of_local_links_and_unsent_recipients(app, vote):
     vote.sign(0)
     vote.sign(1)
-    db.run(signoffs.close_round, vote.staff, round_id=vote.id)
+    db.run(close_round, vote.staff, round_id=vote.id)
     enter_server(app, 25)
     status = save_settings(vote, address="22 Quay Street")
     assert "To use the new details, an officer must send the letter back" in status

@@ -4,7 +4,7 @@ import pytest
 
 from portal import db
 from portal.members.people.appointments import dismiss_signer
-from portal.sending import service as sending
+from portal.sending.drafts import save_signers
 from portal.sending.signers import read_signer_table
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.voting_site import Site
@@ -14,7 +14,7 @@ from tests.support.scenarios.voting_site import Site
 def test_dismissed_address_in_a_saved_list_is_explained(app, office):
     site, path = Site(app, office), f"/drafts/{office.letter.id}/signers"
     db.run(
-        sending.save_signers,
+        save_signers,
         office.staff,
         letter_id=office.letter.id,
         signers=read_signer_table(LINES).signers,

@@ -12,7 +12,8 @@ from portal.drafting.models import Letter
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.rehearsal.scenario import seal_letter
-from portal.signoffs import service as signoffs
+from portal.signoffs.countersigning.service import countersign_letter
+from portal.signoffs.rounds.closing import close_round
 from tests.conftest import make_actor
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.sending.link_visitor import JANE, Visitor, circulate, execute, letter, read_mail  # noqa: F401 - a fixture
@@ -82,9 +83,9 @@ def test_issued_letter_shows_the_sealed_paragraph_that_the_reader_may_see(app, c
     view = case.send(LINES, rule="1")
     jane = sign(Visitor(app), works_titles="paper moon").press("Sign with these details")
     dirk = Visitor(app, DIRK).start_session()
-    db.run(signoffs.close_round, case.staff, round_id=view.id)
+    db.run(close_round, case.staff, round_id=view.id)
     digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
-    db.run(signoffs.countersign_letter, case.staff, round_id=view.id, **digests)
+    db.run(countersign_letter, case.staff, round_id=view.id, **digests)
     seal_letter(case.staff, view.letter_id, app.extensions["rensho-house"])
     (issue_id,) = case.column("SELECT id FROM letter_issue")
 

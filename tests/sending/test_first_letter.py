@@ -8,8 +8,10 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.drafting.imports.letterhead import Letterhead, guess_postal_address
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.registry.service import create_member, get_association
+from portal.members.registry.validation import MemberRow
+from portal.members.seats.service import add_seat
 from portal.rehearsal.scenario import actor_for_seat
 from tests.sending.review_page import site  # noqa: F401  # a fixture
 from tests.sending.secretary import Secretary
@@ -59,7 +61,7 @@ def test_address_is_saved_as_corrected_and_then_not_offered(user, typed, saved):
     assert user.fields["own_address"].strip() == "12 Water Street"
     assert "no more than 30 lines" in user.submit(422, own_address="x\n" * 31).page
     assert user.submit(own_address=typed).response.location.endswith("/signers")
-    assert db.fetch(members.get_association).address == saved
+    assert db.fetch(get_association).address == saved
     assert ("own_address" in user.start(text=TEXT).fields) == (not saved)
 
 
@@ -67,25 +69,25 @@ def test_block_relabelled_as_letterhead_is_not_offered(user):
     user.start(text="4 May 2026\n\nCanal Authority\n7 Lock Street\n\nRe: Fees\n\nDear Sir,\n\nPlease wait.")
     user.submit(200, part_2="letterhead", part_3="letterhead", update="1")
     assert "own_address" not in user.fields
-    assert not db.fetch(members.get_association).address
+    assert not db.fetch(get_association).address
 
 
 def test_address_needs_permission_to_edit_the_association(site, office):  # noqa: F811
     system = system_actor(office.staff.at)
-    person = db.run(identity.create_person, system, email="jo@ha.example", name="Jo Ash", language="en")
-    seat = db.run(members.add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
+    person = db.run(create_person, system, email="jo@ha.example", name="Jo Ash", language="en")
+    seat = db.run(add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
     office.staff = actor_for_seat(seat, system.at)
     user = Secretary(site).start(text=TEXT, addressee="Ministry")
     assert "own_address" not in user.fields
     user.submit(own_address="14 Water Street")
-    assert not db.fetch(members.get_association).address
+    assert not db.fetch(get_association).address
 
 
 @pytest.mark.variation
 def test_all_members_stops_at_signers_only_for_a_problem(user, office):
     assert "all_members" not in user.submit(422, all_members="1", own_address="x\n" * 31).fields
     assert user.submit(all_members="1", own_address="").response.location.endswith("/review")
-    db.run(members.create_member, office.staff, row=members.MemberRow({"en": "Quiet Ltd"}))
+    db.run(create_member, office.staff, row=MemberRow({"en": "Quiet Ltd"}))
     user.start(text=TEXT, addressee="Treasury").submit(all_members="1")
     page = user.client.get(user.response.location).text
     assert "no email address: Quiet Ltd" in page
@@ -94,7 +96,7 @@ def test_all_members_stops_at_signers_only_for_a_problem(user, office):
 
 def test_signers_are_offered_in_the_readers_order(user, office):
     for name, reading in (("Zinnia Ltd", "アイ"), ("Aster Ltd", "ワカ")):
-        db.run(members.create_member, office.staff, row=members.MemberRow({"en": name}, reading=reading))
+        db.run(create_member, office.staff, row=MemberRow({"en": name}, reading=reading))
     assert "Choose signers" in user.page
     page = user.client.get(user.submit(own_address="").response.location).text
     assert page.index("Aster Ltd") < page.index("Zinnia Ltd")

@@ -9,7 +9,8 @@ import sqlalchemy as sa
 
 from portal import db, hooks
 from portal.core.permissions import Role
-from portal.members import service as members
+from portal.members.invitations.reminders import correct_invitation_email
+from portal.members.invitations.service import invite_person, revoke_invitation
 from portal.notifications import mailer
 from portal.notifications.delivery import deliver_due
 from portal.notifications.failures.resend import ResendPolicy, reissue_test_inbox
@@ -26,7 +27,7 @@ QUEUED = "SELECT recipient FROM message WHERE state = 'queued' ORDER BY recipien
 
 def invite(office, email):
     values = {"email": email, "name": "Kim Ito", "roles": [Role.auditor], "member_id": None}
-    return db.run(members.invite_person, office.staff, **values)
+    return db.run(invite_person, office.staff, **values)
 
 
 @pytest.mark.integration
@@ -36,7 +37,7 @@ def test_saving_a_server_sends_open_invitations_and_requests_once(app, office):
     client = client_of(app, office.staff)
     submit(client, f"/invitations/{invitation.id}/resend", on="/settings/email")
     deliver_due(office.staff.at + timedelta(minutes=5))
-    db.run(members.revoke_invitation, office.staff, invitation_id=revoked.id)
+    db.run(revoke_invitation, office.staff, invitation_id=revoked.id)
     html = client.get(f"/invitations/{invitation.id}").text
     assert "only to the test inbox. New invitation" in html
     assert "In test inbox" in html
@@ -65,7 +66,7 @@ def test_correcting_an_address_clears_only_its_failure_from_the_warning(office):
         lambda session, _act: session.execute(sa.update(Message).values(state="failed", secret=None)), staff
     )
     before = db.read(get_mail_warning, staff).failed
-    db.run(members.correct_invitation_email, staff, invitation_id=invitation.id, email="kim@ha.example")
+    db.run(correct_invitation_email, staff, invitation_id=invitation.id, email="kim@ha.example")
     target = {"round_id": round_.id, "member_id": office.members["Acme, Inc."]}
     db.run(requests.request_signature, staff, **target, name="Jane Smith", email="js@acme.example")
     assert db.read(get_mail_warning, staff).failed == before - 2 > 0

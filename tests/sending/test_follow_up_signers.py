@@ -7,7 +7,8 @@ import pytest
 from portal import db
 from portal.correspondence.escalation.service import start_follow_up_letter
 from portal.letters.issuance import service as issuance
-from portal.signoffs import service as signoffs
+from portal.signoffs.countersigning.service import countersign_letter
+from portal.signoffs.rounds.closing import close_round
 from tests.application.small_app import client_of
 from tests.sending.link_visitor import JANE, YAMADA, Visitor
 
@@ -18,9 +19,9 @@ def follow_up(app, office, view):
     """Have Jane sign, issue the letter, and return the Status page of its follow-up."""
     staff, house = office.staff, app.extensions["rensho-house"]
     Visitor(app).sign()
-    db.run(signoffs.close_round, staff, round_id=view.id)
+    db.run(close_round, staff, round_id=view.id)
     digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
-    db.run(signoffs.countersign_letter, staff, round_id=view.id, **digests)
+    db.run(countersign_letter, staff, round_id=view.id, **digests)
     issue = db.run(
         issuance.reserve_issue, staff, letter_id=view.letter_id, house=house, accept_empty_annex=True
     )

@@ -9,13 +9,13 @@ import pytest
 from portal import db
 from portal.api.auth import tokens
 from portal.api.v1 import members as api
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import invite_members
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.core.permissions import Permission, Role
-from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
 from portal.members.registry.membership import is_former_member, list_former_ids, set_has_left
 from portal.members.registry.supporters import create_supporters
+from portal.members.seats.service import add_seat, get_active_seats_by_member, load_seat
 from portal.people import member_merge
 from portal.sending import drafts
 from portal.signoffs.requests import service as requests
@@ -149,7 +149,7 @@ def test_no_reminder_invitation_or_revised_letter_follows(app, office):
     leave(office, name="Delta Ltd")
     with pytest.raises(Conflict):
         db.run(
-            campaigns.invite_members,
+            invite_members,
             office.staff,
             campaign_id=view.campaign_id,
             member_ids=[office.members["Delta Ltd"]],
@@ -160,7 +160,7 @@ def test_no_reminder_invitation_or_revised_letter_follows(app, office):
 def test_account_keeps_only_the_signers_pages(app, office, role, status):
     view, person, member_id = office.send(), create_account(OMAR), office.members[ACME]
     seat = db.run(
-        members.add_seat,
+        add_seat,
         replace(office.staff, roles=frozenset({Role.system})),
         person_id=person.id,
         member_id=member_id,
@@ -175,7 +175,7 @@ def test_account_keeps_only_the_signers_pages(app, office, role, status):
     leave(office)
     with pytest.raises(tokens.InvalidTokenError):
         db.read(tokens.resolve_caller, user, secret=feed.secret, kind=tokens.TokenKind.calendar)
-    email = CompanyEmail("notice", db.fetch(members.load_seat, seat.id), {})
+    email = CompanyEmail("notice", db.fetch(load_seat, seat.id), {})
     db.run(email_company, office.staff, "campaigns/invited", [email])
     assert not office.column("SELECT id FROM message WHERE key = 'notice'")
     assert client.get(draft).status_code == 404
@@ -183,7 +183,7 @@ def test_account_keeps_only_the_signers_pages(app, office, role, status):
     assert page.status_code == status
     assert "Approve and sign" not in page.text
     assert "Your company has left the association" in client.get("/").text
-    assert not db.fetch(members.get_active_seats_by_member, [member_id])
+    assert not db.fetch(get_active_seats_by_member, [member_id])
     leave(office, has_left=False)
     assert client.get(draft).status_code == 200
 

@@ -11,7 +11,7 @@ from portal.drafting.imports.reader import import_text
 from portal.members.invitations.signers import Invitee
 from portal.notifications.delivery import deliver_due
 from portal.notifications.outbox import SendingProgress
-from portal.sending import service as sending
+from portal.sending.drafts import create_letter
 from portal.sending.signers import Signer
 from portal.signoffs.requests import links
 from portal.signoffs.requests import service as requests
@@ -25,7 +25,7 @@ def test_sending_uses_bounded_statements_and_rows_per_company(office):
     def count(size):
         signers = [Signer(f"Studio {size}-{n}", "Pat Lee", f"pat@s{size}-{n}.example") for n in range(size)]
         office.letter = db.run(
-            sending.create_letter,
+            create_letter,
             office.staff,
             addressee={"names": {"en": "Ministry"}},
             imported=import_text(LETTER, markdown=True),

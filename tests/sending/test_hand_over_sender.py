@@ -7,7 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.sending.service import Signer
+from portal.sending.signers import Signer
 from portal.signoffs.models import Signoff
 from portal.signoffs.receipts.labels import describe_receipt_authority
 from portal.signoffs.requests import service as requests

@@ -6,7 +6,9 @@ from portal import db
 from portal.core.errors import Conflict
 from portal.core.permissions import Role
 from portal.identity.login.emailed_codes import MAX_WRONG_CODES
-from portal.members import service as members
+from portal.members.invitations.answers import accept_invitation, decline_invitation
+from portal.members.invitations.referrals import redirect_invitation
+from portal.members.invitations.service import resend_invitation
 from portal.signoffs.requests.service import renew_link
 from portal.signoffs.rounds.reminders import send_link
 from tests.sending.link_visitor import JANE, YAMADA, find_last, letter, read_mail
@@ -30,9 +32,9 @@ def accept(person, path):
 
 def test_link_alone_neither_accepts_declines_nor_refers(acme, jane):
     for use_case, values in (
-        (members.accept_invitation, {"password": PASSWORD}),
-        (members.decline_invitation, {"reason": ""}),
-        (members.redirect_invitation, {"name": "Pat", "email": "pat@advisers.example"}),
+        (accept_invitation, {"password": PASSWORD}),
+        (decline_invitation, {"reason": ""}),
+        (redirect_invitation, {"name": "Pat", "email": "pat@advisers.example"}),
     ):
         for actor in (anonymous_actor(), acme.staff):
             with pytest.raises(Conflict, match="Confirm your email address"):
@@ -99,7 +101,7 @@ def test_codes_and_guesses_are_rate_limited(acme, jane):
 @pytest.mark.variation
 def test_invitation_that_is_sent_by_itself_needs_no_code(acme, jane):
     (invitation_id,) = acme.office.column(f"SELECT id FROM invitation WHERE email = '{JANE}'")
-    db.run(members.resend_invitation, acme.staff, invitation_id=invitation_id)
+    db.run(resend_invitation, acme.staff, invitation_id=invitation_id)
     assert accept(jane, jane.url).status == 422
     jane.open(find_last(JANE, r"/invitation/[\w-]+")).choose_password()
     acme.invite("kai@acme.example", Role.viewer).choose_password()

@@ -11,18 +11,19 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.drafting.imports.reader import import_text
 from portal.letters.issuance import service as issuance
-from portal.members import service as members
 from portal.members.invitations.contacts import invite_contacts
 from portal.members.invitations.joining import join_as_contact
 from portal.members.invitations.overview import JoinState, get_join_statuses
 from portal.members.invitations.reminders import send_due_invitation_reminders
 from portal.members.models import Invitation
+from portal.members.registry.service import edit_member, load_member
+from portal.members.registry.validation import MemberRow
 from portal.notifications.models import Message
 from portal.people.listing import list_people
 from portal.sending import drafts
-from portal.sending import service as sending
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import mailbox
+from portal.signoffs.rounds.closing import close_round
 from tests.sending.link_visitor import JANE, Visitor, execute, find_last
 from tests.sending.review_page import click
 from tests.signoffs.requests.helpers import anonymous_actor
@@ -36,11 +37,11 @@ LINE = f"Acme Inc., Jane Smyth, {JANE}"
 @pytest.fixture
 def acme(office):
     """Make Jane the contact of Acme, with her name misspelt, and return the member's ID."""
-    member = db.fetch(members.load_member, office.members["Acme, Inc."])
+    member = db.fetch(load_member, office.members["Acme, Inc."])
     contact = {"contact_email": JANE, "contact_name": "Jane Smyth", "contact_title": "Counsel"}
-    row = replace(members.MemberRow.from_view(member), **contact)
+    row = replace(MemberRow.from_view(member), **contact)
     earlier = system_actor(office.staff.at - timedelta(days=1))
-    db.run(members.edit_member, earlier, member_id=member.id, row=row, shown=member.digest)
+    db.run(edit_member, earlier, member_id=member.id, row=row, shown=member.digest)
     return member.id
 
 
@@ -144,7 +145,7 @@ def test_signer_who_answers_at_once_gets_five_emails(app, office, acme):
     visitor = Visitor(app).sign()
     remind(office)
     if db.read(signoffs.get_round, office.staff, round_id=view.id).state == "open":
-        db.run(signoffs.close_round, office.staff, round_id=view.id)
+        db.run(close_round, office.staff, round_id=view.id)
     house = app.extensions["rensho-house"]
     digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
     issue = db.run(
@@ -185,7 +186,7 @@ def test_own_correction_is_kept_for_the_next_letter(app, office, acme, name):
     signer = suggest(office, acme)
     assert (signer.name, signer.title) == (name, "Head of Legal")
     letter = {"addressee": {"names": {"en": "Port"}}, "imported": import_text(LETTER, markdown=True)}
-    office.letter = db.run(sending.create_letter, office.staff, **letter)
+    office.letter = db.run(drafts.create_letter, office.staff, **letter)
     office.send([signer])
     assert Visitor(app).page.xpath("//input[@name='title']/@value") == ["Head of Legal"]
 
@@ -206,7 +207,7 @@ def test_deciding_a_name_keeps_the_entries_on_review(app, office, acme, button, 
     db.run(join_as_contact, anonymous_actor(), token=invite(office, acme), **details)
     staff = Site(app, office).client(office.staff)
     page = click(staff, staff.get(f"/drafts/{office.letter.id}/review"), button, message="Please sign soon")
-    assert db.fetch(members.load_member, acme).names["en"] == name
+    assert db.fetch(load_member, acme).names["en"] == name
     assert "Please sign soon" in page.text
     assert "Accept name" not in page.text
     assert "matches the member" not in page.text
@@ -224,7 +225,7 @@ def test_new_address_is_corrected_only_if_staff_say_so(app, office, acme, is_sam
     page = click(staff, page, "Correct address and send" if is_same_person else "Send request")
     assert page.request.path == f"/rounds/{view.id}"
     assert "Approve and sign" in Visitor(app, address).text
-    member = db.fetch(members.load_member, acme)
+    member = db.fetch(load_member, acme)
     if is_same_person:
         assert (member.contact_name, member.contact_title) == ("Jane Smyth", "Counsel")
     assert member.contact_email == (address if is_same_person else JANE)
@@ -239,10 +240,10 @@ def test_open_signers_page_does_not_undo_corrections(app, office, acme, is_in_ta
     page = staff.get(f"/drafts/{office.letter.id}/signers")
     if is_in_table:
         page = click(staff, page, "Continue", picked=acme, **{"update-table": "1"})
-    member = db.fetch(members.load_member, acme)
+    member = db.fetch(load_member, acme)
     contact = {"contact_name": "Jane Smith", "contact_title": "CEO", "contact_email": "js@acme.example"}
-    row = replace(members.MemberRow.from_view(member), names={"en": "Apex Ltd"}, **contact)
-    db.run(members.edit_member, office.staff, member_id=acme, row=row, shown=member.digest)
+    row = replace(MemberRow.from_view(member), names={"en": "Apex Ltd"}, **contact)
+    db.run(edit_member, office.staff, member_id=acme, row=row, shown=member.digest)
     assert "Apex Ltd" in click(staff, page, "Continue", picked=acme).text
-    (signer,) = db.read(sending.list_signers, office.staff, letter_id=office.letter.id)
+    (signer,) = db.read(drafts.list_signers, office.staff, letter_id=office.letter.id)
     assert (signer.member_id, signer.name, signer.title, signer.email) == (acme, *contact.values())

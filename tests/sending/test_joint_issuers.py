@@ -7,15 +7,18 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.core.errors import Conflict, ValidationError
 from portal.drafting.imports.reader import import_text
-from portal.members import service as members
-from portal.sending import service as sending
+from portal.members.registry.service import create_member
+from portal.members.registry.validation import MemberRow
+from portal.sending.drafts import create_letter
 from portal.sending.review import build_review
 from portal.signoffs import consents
-from portal.signoffs import service as signoffs
 from portal.signoffs.answers.entry import parse_latin_name, wants_latin_name
+from portal.signoffs.models import Decision
 from portal.signoffs.preconditions import get_current_digests, validate_answer_content
+from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.sign_on.supporters import accept_as_member
 from portal.signoffs.voiding.service import void_approval
@@ -38,7 +41,7 @@ AGREED = {"text": True, "mandate": True, "corrections": True}
 
 def validate(office, view, answer):
     def check(session, _act):
-        approve = signoffs.Decision.approve
+        approve = Decision.approve
         return validate_answer_content(session, view, approve, answer, "", None)[0]
 
     return db.read(check, office.staff)
@@ -78,8 +81,8 @@ def test_stale_review_page_does_not_unmark_joint_issuers(site, office):  # noqa:
 @pytest.mark.variation
 def test_marked_company_stays_a_joint_issuer_when_it_is_added_to_the_registry(site, office):  # noqa: F811
     press(site, open_review(site), 200, save_options="1", issuers=AOZORA)
-    row = members.MemberRow({"ja": "株式会社青空"}, "アオゾラ", contact_email=YAMADA)
-    member = db.run(members.create_member, office.staff, row=row)
+    row = MemberRow({"ja": "株式会社青空"}, "アオゾラ", contact_email=YAMADA)
+    member = db.run(create_member, office.staff, row=row)
     assert list_issuer_ids(office.send().frame) == [member.id]
 
 
@@ -161,7 +164,7 @@ def test_default_countries_are_shown_before_they_are_frozen(app, site, office, v
 @pytest.mark.integration
 def test_english_job_title_is_recorded_and_survives_a_revision(app, office, visit):
     office.add_translation("ja")
-    office.send(letter_options=campaigns.LetterOptions(signatories=campaigns.SignatoryStyle.signers))
+    office.send(letter_options=LetterOptions(signatories=SignatoryStyle.signers))
     yamada = visit(YAMADA)
     yamada.press("Approve and sign", title="法務部長", english_title="x" * 300)
     assert (yamada.status, list_choices(yamada, "english_title")) == (422, ["x" * 300])
@@ -175,7 +178,7 @@ def test_english_job_title_is_recorded_and_survives_a_revision(app, office, visi
 
 @pytest.mark.integration
 def test_latin_name_is_recorded_and_survives_a_revision(app, office, visit):
-    options = campaigns.LetterOptions(signatories=campaigns.SignatoryStyle.signers)
+    options = LetterOptions(signatories=SignatoryStyle.signers)
     office.send(letter_options=options)
     assert list_choices(visit(), "latin_name") == []
     yamada = visit(YAMADA)
@@ -218,7 +221,7 @@ def test_invalid_latin_name_is_rejected(name):
 def test_recipient_only_choice_becomes_unnamed_in_a_statement(app, office, visit):
     first = office.send()
     sign(visit(), naming="addressee")
-    db.run(signoffs.cancel_round, office.staff, round_id=first.id, reason="It will be a statement.")
+    db.run(cancel_round, office.staff, round_id=first.id, reason="It will be a statement.")
     set_addressee(office, {})
     view = revise(office)
     jane = visit()
@@ -234,7 +237,7 @@ def test_recipient_only_choice_becomes_unnamed_in_a_statement(app, office, visit
 def test_works_forms_of_a_statement_offer_no_recipient_only_listing(office, visit):
     imported, addressee = import_text(LETTER, markdown=True), {"names": {}}
     office.letter = db.run(
-        sending.create_letter, office.staff, addressee=addressee, imported=imported, collects_works=True
+        create_letter, office.staff, addressee=addressee, imported=imported, collects_works=True
     )
     view = office.send()
     assert (

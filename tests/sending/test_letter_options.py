@@ -8,6 +8,7 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions, parse_letter_options
 from portal.campaigns.privacy import erase_reply_contacts, list_reply_contacts
 from portal.core.errors import Forbidden, ValidationError
 from portal.core.letter import layouts
@@ -47,7 +48,7 @@ NUMBER = '<span class="text-number">1.</span>'
 )
 def test_invalid_letter_options_are_rejected(value, where):
     with pytest.raises(ValidationError) as caught:
-        campaigns.parse_letter_options(value)
+        parse_letter_options(value)
     assert [problem.where for problem in caught.value.problems] == [where]
 
 
@@ -61,7 +62,7 @@ def test_invalid_letter_options_are_rejected(value, where):
     ],
 )
 def test_spelling_follows_governing_law_and_paper_size(brief, spelling):
-    keys = build_option_keys(campaigns.LetterOptions(), brief)
+    keys = build_option_keys(LetterOptions(), brief)
     assert bool(keys) == ("jurisdiction" in brief), "defaults are not frozen"
     assert describe_presentation({**keys, "paper": brief.get("paper")}, "Asia/Tokyo") == {
         "layout": 5,
@@ -91,7 +92,7 @@ def test_sending_freezes_letter_options(site, office):  # noqa: F811
     assert db.read(campaigns.get_campaign, staff, campaign_id).letter_options.numbered, (
         "an old form keeps them"
     )
-    reset = {"campaign_id": campaign_id, "options": campaigns.LetterOptions()}
+    reset = {"campaign_id": campaign_id, "options": LetterOptions()}
     with pytest.raises(Forbidden):
         db.run(campaigns.set_letter_options, replace(staff, roles=frozenset({Role.auditor})), **reset)
     with pytest.raises(ValidationError):
@@ -111,7 +112,7 @@ def test_sending_freezes_letter_options(site, office):  # noqa: F811
 
 def test_reply_contact_is_exported_and_erased_by_email_address(office):
     staff, campaign_id = office.staff, office.letter.campaign_id
-    options = campaigns.LetterOptions(numbered=True, contact={"name": "Ann", "email": "Ann@ha.example"})
+    options = LetterOptions(numbered=True, contact={"name": "Ann", "email": "Ann@ha.example"})
     db.run(campaigns.set_letter_options, staff, campaign_id=campaign_id, options=options)
     db.run(lambda session, _act: erase_reply_contacts(session, ["bo@ha.example"]), staff)
     assert db.read(lambda session, _act: list_reply_contacts(session, ["ann@ha.example"]), staff)
@@ -122,9 +123,7 @@ def test_reply_contact_is_exported_and_erased_by_email_address(office):
 def test_rehearsal_reads_letter_options_from_file(tmp_path):
     path = tmp_path / "options.toml"
     path.write_text('numbered = true\n[contact]\nname_ja = "事務局"\n', "utf-8")
-    assert _read_options(path) == campaigns.LetterOptions(
-        True, contact={"name": "事務局", "name_ja": "事務局"}
-    )
+    assert _read_options(path) == LetterOptions(True, contact={"name": "事務局", "name_ja": "事務局"})
     path.write_text('[contact]\nphone = "1"\n', "utf-8")
     with pytest.raises(ValidationError) as caught:
         _read_options(path)

@@ -19,16 +19,21 @@ from portal.drafting.docx.writer import DocxMetadata, write_docx
 from portal.drafting.imports.reader import import_text
 from portal.drafting.service import load_revision
 from portal.drafting.visibility import Audience
-from portal.notifications import delivery, mailer
+from portal.notifications import mailer
+from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
 from portal.sending import service as sending
+from portal.sending.drafts import create_letter
 from portal.sending.signers import read_signer_table
 from portal.signoffs.answers import participation
 from portal.signoffs.requests import links, scope
 from portal.signoffs.requests import service as requests
 from portal.web.access import PUBLIC, get_endpoint_access
-from portal.works import service as works
+from portal.works.claims.emails import ask_claimants, find_askable_claims
 from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.lists.service import get_works_list, replace_rows
+from portal.works.submissions import service as submissions
+from portal.works.submissions.review import return_submission
 from tests.application.small_app import submit
 from tests.drafting.docx.word_editor import read_part
 from tests.sending.link_visitor import Visitor
@@ -61,7 +66,7 @@ class Holder:
 
     def submit_list(self, *titles):
         db.run(
-            works.replace_rows,
+            replace_rows,
             self.act,
             **self.scope,
             rows=[
@@ -74,8 +79,8 @@ class Holder:
                 for title in titles
             ],
         )
-        version = db.read(works.get_works_list, self.act, **self.scope).version
-        return db.run(works.submit_list, self.act, **self.scope, consent="public", shown=version)
+        version = db.read(get_works_list, self.act, **self.scope).version
+        return db.run(submissions.submit_list, self.act, **self.scope, consent="public", shown=version)
 
 
 def read_emails(template):
@@ -85,7 +90,7 @@ def read_emails(template):
     for to, context, secret in db.read(lambda session, _act: session.execute(query).all(), anonymous_actor()):
         assert to not in emails
         values = {**context, **mailer.get_mailer().decrypt(secret)}
-        text = delivery.render_email(template, "en", values, mailer.get_mailer())[1]
+        text = render_email(template, "en", values, mailer.get_mailer())[1]
         emails[to] = text, re.search(r"/sign/([\w-]+)", text)[1]
     return emails
 
@@ -98,7 +103,7 @@ def open_link(token):
 def holders(app, office):
     """Send a letter that collects works. Return two signers and the colleague of the first, by address."""
     values = {"addressee": {"names": {"en": "Ministry"}}, "imported": import_text(LETTER, markdown=True)}
-    office.letter = db.run(sending.create_letter, office.staff, **values, collects_works=True)
+    office.letter = db.run(create_letter, office.staff, **values, collects_works=True)
     office.send(LINES)
     people = {to: Holder(app, office, token) for to, (_, token) in read_emails("signoffs/request").items()}
     target = {"round_id": people[JANE].act.grant.round_id, "member_id": people[JANE].act.member_id}
@@ -133,7 +138,7 @@ def test_comment_reply_and_proposal_decision_are_emailed_only_to_author_with_lin
 def test_returned_works_list_is_emailed_to_signer_and_delegate(office, holders):
     submission = holders[OMAR].submit_list("Alpha Voyage")
     db.run(
-        works.return_submission,
+        return_submission,
         office.staff,
         **holders[OMAR].scope,
         submission_id=submission.id,
@@ -150,8 +155,8 @@ def test_ownership_claims_are_emailed_to_signers_of_both_companies(office, holde
     )
     holders[YUI].submit_list("Alpha Voyage")
     campaign_id = holders[OMAR].submit_list("Alpha Voyage").campaign_id
-    keys = db.fetch(works.find_askable_claims, campaign_id)
-    db.run(works.ask_claimants, office.staff, campaign_id=campaign_id, keys=keys)
+    keys = db.fetch(find_askable_claims, campaign_id)
+    db.run(ask_claimants, office.staff, campaign_id=campaign_id, keys=keys)
     assert read_emails("works/claimed").keys() == {JANE, YUI}
 
 
@@ -211,8 +216,8 @@ def list_dead_ends(app, client, start):
 
 def ask_about_shared_works(office):
     campaign_id = office.letter.campaign_id
-    keys = db.fetch(works.find_askable_claims, campaign_id)
-    db.run(works.ask_claimants, office.staff, campaign_id=campaign_id, keys=keys)
+    keys = db.fetch(find_askable_claims, campaign_id)
+    db.run(ask_claimants, office.staff, campaign_id=campaign_id, keys=keys)
 
 
 @pytest.mark.integration
@@ -230,7 +235,7 @@ def test_works_and_discussion_pages_link_only_to_pages_open_to_code_session(app,
     assert ({"drafting.passage", "drafting.word"} <= seen) == (reader == JANE)
 
     db.run(
-        works.return_submission,
+        return_submission,
         office.staff,
         **holders[OMAR].scope,
         submission_id=submission.id,

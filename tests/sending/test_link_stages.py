@@ -11,10 +11,12 @@ import time_machine
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.errors import StepUpRequiredError
-from portal.sending import service as sending
-from portal.signoffs import service as signoffs
+from portal.sending.drafts import list_signers
+from portal.sending.review import check_review
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
+from portal.signoffs.rounds.closing import abandon_letter, cancel_round, close_round
+from portal.signoffs.rounds.terms import RoundTerms
 from tests.sending import link_visitor
 from tests.sending.link_visitor import JANE, YAMADA, Visitor, circulate, execute, find_last, read_mail, revise
 from tests.signoffs.requests.helpers import configure
@@ -37,7 +39,7 @@ def go_to_stage(app, office, stage):
     view = office.send(rule="1")
     jane = Visitor(app).sign()
     if stage == "carried":
-        db.run(signoffs.close_round, office.staff, round_id=view.id)
+        db.run(close_round, office.staff, round_id=view.id)
     return jane
 
 
@@ -51,9 +53,10 @@ def test_circulating_emails_link_with_deadline_and_message_without_invitation(le
     assert re.match(r"Please comment by \d+ \w+ \d{4}: Harbour fees – Acme, Inc.\n", email)
     assert "Thoughts?" in email
     assert letter.column("SELECT id FROM invitation") == []
-    assert [
-        signer.email for signer in db.read(sending.list_signers, letter.staff, letter_id=letter.letter.id)
-    ] == [JANE, YAMADA]
+    assert [signer.email for signer in db.read(list_signers, letter.staff, letter_id=letter.letter.id)] == [
+        JANE,
+        YAMADA,
+    ]
 
 
 @pytest.mark.variation
@@ -89,7 +92,7 @@ def test_comment_typed_before_the_vote_opened_is_still_stored(app, letter):
 def test_comment_on_discarded_draft_is_rejected_and_redisplayed(app, letter):
     circulate(letter)
     jane = Visitor(app)
-    db.run(signoffs.abandon_letter, letter.staff, letter_id=letter.letter.id)
+    db.run(abandon_letter, letter.staff, letter_id=letter.letter.id)
     jane.press("Add comment", comment="Say which fees.").enter_code("Confirm and send")
     assert "no longer open for comments" in jane.text
     assert "Say which fees." in jane.text
@@ -120,7 +123,7 @@ def test_works_delegate_page_hides_company_answer_and_signing(app, letter):
 def test_link_opens_draft_circulated_after_cancelled_vote(app, letter):
     view = letter.send()
     jane = Visitor(app)
-    db.run(signoffs.cancel_round, letter.staff, round_id=view.id, reason="Too early")
+    db.run(cancel_round, letter.staff, round_id=view.id, reason="Too early")
     assert "Comment on the draft" not in jane.open(jane.link).text
     circulate(letter)
     assert "Comment on the draft" in jane.open(jane.link).text
@@ -189,7 +192,7 @@ def test_link_stored_by_version_0_2_opens_the_latest_round(app, letter):
 def test_simple_letter_sends_only_request_code_and_receipt_before_issue(app, letter):
     view = letter.send(rule="1")
     Visitor(app).sign()
-    db.run(signoffs.close_round, letter.staff, round_id=view.id)
+    db.run(close_round, letter.staff, round_id=view.id)
     assert [email.partition("\n")[0] for email in read_mail(JANE)] == [
         "Please review and sign: Harbour fees – Acme, Inc.",
         "Your verification code: Harbour fees – Acme, Inc.",
@@ -303,8 +306,8 @@ def test_raising_campaign_to_strict_blocks_works_but_not_receipt_for_code_sessio
 )
 def test_sending_invites_when_a_setting_needs_accounts(app, letter, setting, warning, role):
     configure(**{setting: True})
-    terms = signoffs.RoundTerms(letter.staff.at + timedelta(days=7))
-    checks = db.read(sending.check_review, letter.staff, review=letter.review(), rule="1", terms=terms)
+    terms = RoundTerms(letter.staff.at + timedelta(days=7))
+    checks = db.read(check_review, letter.staff, review=letter.review(), rule="1", terms=terms)
     warns = any(warning in check.located_message.render("en") for check in checks)
     assert warns == (setting == "two_people")
     letter.send()

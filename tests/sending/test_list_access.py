@@ -8,7 +8,7 @@ from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.service import add_colleague
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.endings import settle_ending
-from portal.signoffs.service import close_round
+from portal.signoffs.rounds.closing import close_round
 from tests.sending.link_visitor import JANE, Visitor, letter
 
 __all__ = ["letter"]  # fixture

@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation, invite_members
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.letters.issuance.snapshot import build_reviewed_record
@@ -15,10 +15,14 @@ from portal.letters.preflight.contents import count_contents
 from portal.letters.record.disclosure import find_disclosures
 from portal.signoffs.rounds import freezing
 from portal.signoffs.rounds.frame import restrict_to_supporter
-from portal.works import service as works
+from portal.works.claims.service import build_works_schedule, settle_claims
 from portal.works.fields.identifiers import parse_prefixed_identifier
+from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.lists.service import replace_rows
 from portal.works.published_lists import service as published_lists
 from portal.works.published_lists.tasks import ListUpload, enqueue_check
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.service import submit_list
 from tests.conftest import make_actor
 from tests.letters.list_checks import PUBLISHED_LIST, answer_match, cite_list, record_check
 from tests.lib.pdf.poppler import extract_pdf_text
@@ -38,11 +42,11 @@ def submit(office, company, *titles, rows=()):
         Role.signatory, member_id=scope["member_id"], person_id=office.staff.person_id, at=office.staff.at
     )
     ids = [scope["member_id"]]
-    db.run(campaigns.invite_members, office.staff, campaign_id=scope["campaign_id"], member_ids=ids)
-    db.run(campaigns.answer_invitation, signer, join=True, **scope)
-    rows = rows or [works.WorkRow(title, kind=works.WorkKind.book, published="2020") for title in titles]
-    db.run(works.replace_rows, signer, rows=rows, **scope)
-    db.run(works.submit_list, signer, consent="public", **scope)
+    db.run(invite_members, office.staff, campaign_id=scope["campaign_id"], member_ids=ids)
+    db.run(answer_invitation, signer, join=True, **scope)
+    rows = rows or [WorkRow(title, kind=WorkKind.book, published="2020") for title in titles]
+    db.run(replace_rows, signer, rows=rows, **scope)
+    db.run(submit_list, signer, consent="public", **scope)
     return signer
 
 
@@ -124,13 +128,11 @@ def test_signer_sees_own_marks_and_only_matches_that_counted_at_sending_are_mark
 def test_joint_work_is_marked_only_if_it_counts_for_every_owner(letter, owners):  # noqa: F811
     signers = [submit(letter, company, "Shared") for company in ("Acme, Inc.", "Delta GmbH")]
     campaign_id, counted = letter.letter.campaign_id, {letter.members[name] for name in owners}
-    db.run(works.settle_claims, letter.staff, campaign_id=campaign_id, reason="Co-published.")
+    db.run(settle_claims, letter.staff, campaign_id=campaign_id, reason="Co-published.")
 
     def build(session, _act):
-        ids = {
-            s.member_id: works.get_latest_submission(session, campaign_id, s.member_id).id for s in signers
-        }
-        return works.build_works_schedule(session, campaign_id, ids, is_marked=lambda who, _: who in counted)
+        ids = {s.member_id: get_latest_submission(session, campaign_id, s.member_id).id for s in signers}
+        return build_works_schedule(session, campaign_id, ids, is_marked=lambda who, _: who in counted)
 
     (row,) = db.read(build, letter.staff)
     assert row.in_published_list is (len(owners) == 2)
@@ -151,9 +153,7 @@ def test_identifier_matches_of_release_0_3_are_judged_again(letter):  # noqa: F8
         "Covered": ["ISWC T-034.524.680-1", "ISRC GBXXX2400001"],
     }
     rows = [
-        works.WorkRow(
-            title, identifiers=tuple(map(parse_prefixed_identifier, own)), url="https://acme.example/"
-        )
+        WorkRow(title, identifiers=tuple(map(parse_prefixed_identifier, own)), url="https://acme.example/")
         for title, own in numbers.items()
     ]
     member_id = submit(letter, "Acme, Inc.", rows=rows).member_id

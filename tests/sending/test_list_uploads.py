@@ -10,7 +10,7 @@ from portal import db
 from portal.cli import published_lists as command
 from portal.core.digest import digest_bytes
 from portal.drafting.imports.reader import import_text
-from portal.sending import service as sending
+from portal.sending.drafts import create_letter
 from portal.works.published_lists import service, tasks
 from tests.application.small_app import client_of, submit
 from tests.support.scenarios.office import LETTER
@@ -28,7 +28,7 @@ CITATION = {"name": "Open Shelf", "source": "shelf.example", "published_on": "20
 @pytest.fixture
 def campaign_id(app, office):
     values = {"addressee": {"names": {"en": "Ministry"}}, "imported": import_text(LETTER, markdown=True)}
-    return db.run(sending.create_letter, office.staff, **values, collects_works=True).campaign_id
+    return db.run(create_letter, office.staff, **values, collects_works=True).campaign_id
 
 
 def finish_task(app, client, response):

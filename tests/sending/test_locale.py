@@ -6,9 +6,9 @@ import pytest
 
 from portal import db
 from portal.drafting.wizard.service import get_wizard_state
-from portal.members import service as members
 from portal.members.names import sort_members
 from portal.members.registry.importer import plan_import
+from portal.members.registry.validation import MemberRow
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.recipient_language import choose_recipient_language
 from tests.sending.review_page import open_review, press, site  # noqa: F401 - site is a fixture
@@ -87,5 +87,5 @@ def test_questionnaire_starts_in_english_only(office):
 
 def test_leading_article_is_ignored_in_alphabetical_order():
     names = ["Alder", "The Bramble Press", "Cedar", "Theatre Books"]
-    rows = [members.MemberRow({"en": name}) for name in reversed(names)]
+    rows = [MemberRow({"en": name}) for name in reversed(names)]
     assert [row.names["en"] for row in sort_members(rows, "alphabetical")] == names

@@ -6,7 +6,8 @@ import pytest
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.notifications.delivery import deliver_due, has_due_message
+from portal.notifications.delivery import deliver_due
+from portal.notifications.leases import has_due_message
 from portal.notifications.queue_status import get_queue_status
 from tests.identity.pages import small_app
 from tests.notifications.relay import Relay

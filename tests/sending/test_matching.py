@@ -8,11 +8,12 @@ import pytest
 from portal import db
 from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
-from portal.campaigns.service import invite_members
+from portal.campaigns.participation import invite_members
 from portal.core.errors import ValidationError
 from portal.lib.company_names import get_base_key, list_similarity_keys
-from portal.members import service as members
-from portal.sending import service as sending
+from portal.members.registry import service as registry
+from portal.members.registry.service import get_default_country
+from portal.sending.drafts import list_signers, save_signers
 from portal.sending.matching import build_member_row, inspect_signers, match_signers
 from portal.sending.signers import Signer
 from portal.signoffs.disclosure.matcher import Matcher
@@ -30,7 +31,7 @@ def signer_for(company, email="kim@office.example", **changes):
 
 def create_member(office, name):
     row = build_member_row(signer_for(name, ""))
-    return db.run(members.create_member, office.staff, row=row, require_reading=False).id
+    return db.run(registry.create_member, office.staff, row=row, require_reading=False).id
 
 
 def inspect(office, *signers):
@@ -134,8 +135,8 @@ def test_new_companies_differing_in_legal_form_become_separate_members_and_issue
 def test_saved_signer_keeps_new_member_choice_and_request_language(office_on_each_database):
     office = office_on_each_database
     signers = (signer_for("Acme Oy", language="ja", is_new=True),)
-    db.run(sending.save_signers, office.staff, letter_id=office.letter.id, signers=signers)
-    assert db.read(sending.list_signers, office.staff, letter_id=office.letter.id) == signers
+    db.run(save_signers, office.staff, letter_id=office.letter.id, signers=signers)
+    assert db.read(list_signers, office.staff, letter_id=office.letter.id) == signers
     office.send(signers)
     assert office.column("SELECT language FROM signature_request") == ["ja"]
 
@@ -153,7 +154,7 @@ def test_one_person_signs_for_two_companies_in_one_browser(app, office):
 
 @pytest.mark.variation
 def test_review_reports_similar_member_that_was_created_later(site, office):  # noqa: F811
-    db.run(sending.save_signers, office.staff, letter_id=office.letter.id, signers=[signer_for("Fig Ltd")])
+    db.run(save_signers, office.staff, letter_id=office.letter.id, signers=[signer_for("Fig Ltd")])
     path = f"/drafts/{office.letter.id}/review"
     assert "Check the companies" not in site.get(office.staff, path)
     create_member(office, "Fig AB")
@@ -222,7 +223,7 @@ def test_new_members_get_country_of_association(app, site, office):  # noqa: F81
         fields = {"name_en": "Harbour", "code": "HA", "contact": "office@ha.example", "language": "en"}
         fields |= {"calendar": "western", "order_rule": "alphabetical", "address_en": "1 Quay\nNorway"}
         site.post(office.staff, "/association/edit", code, country=country, **fields)
-        return db.read(lambda session, _act: members.get_default_country(session), office.staff)
+        return db.read(lambda session, _act: get_default_country(session), office.staff)
 
     assert [set_country("Atlantis", 422), set_country(""), set_country("France")] == ["", "NO", "FR"]
     assert re.search(r'name="country"[^>]*value="FR"', site.get(office.staff, "/members/new"))

@@ -9,13 +9,14 @@ import pytest
 from portal import db
 from portal.api.v1.members import MemberEntry
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import get_people
 from portal.members.people.signers import is_company_signer
+from portal.members.registry.importer import plan_import
+from portal.members.registry.service import edit_member, load_member
 from portal.people import member_merge
 from portal.people.signers import list_signers
 from portal.privacy import data_export, erasure
-from portal.sending import service as sending
+from portal.sending.drafts import save_signers, suggest_signers
 from portal.sending.signers import Signer
 from portal.signoffs.requests import service as requests
 from tests.conftest import make_actor
@@ -28,12 +29,12 @@ LINE = f"Acme, Inc., Bob Ray, Director, {BOB}"
 
 
 def import_list(act, data=LINE):
-    plan = db.read(members.plan_import, act, data=data)
+    plan = db.read(plan_import, act, data=data)
     return db.run(import_members, act, data=data, shown=plan.digest)
 
 
 def load_contact(member_id):
-    member = db.fetch(members.load_member, member_id)
+    member = db.fetch(load_member, member_id)
     return member.contact_name, member.contact_title, member.contact_email
 
 
@@ -60,7 +61,7 @@ def test_later_choice_of_contact_or_signer_is_suggested(office_on_each_database)
     staff = (replace(office.staff, at=office.staff.at + timedelta(seconds=20 * n)) for n in range(1, 9))
 
     def suggest():
-        signers = db.read(sending.suggest_signers, office.staff)
+        signers = db.read(suggest_signers, office.staff)
         return next((signer.email, signer.title) for signer in signers if signer.member_id == acme)
 
     import_list(next(staff))
@@ -79,7 +80,7 @@ def test_later_choice_of_contact_or_signer_is_suggested(office_on_each_database)
 def test_clients_that_omit_the_name_and_title_keep_them(app, office):
     (acme,) = import_list(office.staff)
     row = MemberEntry(names=dict(acme.names), contact_email=BOB).row()
-    db.run(members.edit_member, office.staff, member_id=acme.id, row=row, shown=acme.digest)
+    db.run(edit_member, office.staff, member_id=acme.id, row=row, shown=acme.digest)
     values = {"kind": "company", "name_en": "Acme", "weight": "1", "contact_email": BOB}
     Site(app, office).post(office.staff, f"/members/{acme.id}/edit", **values)
     assert load_contact(acme.id) == ("Bob Ray", "Director", BOB)
@@ -98,7 +99,7 @@ def test_merge_moves_the_whole_contact_or_nothing(office, email, expected):
 
 @pytest.mark.variation
 def test_personal_data_export_includes_the_contact(office):
-    (person,) = db.fetch(identity.get_people, [office.staff.person_id]).values()
+    (person,) = db.fetch(get_people, [office.staff.person_id]).values()
     import_list(office.staff, LINE.replace(BOB, person.email))
     (entry,) = db.read(data_export.export_personal_data, office.staff)["member_contacts"]
     assert entry["contact_title"] == "Director"
@@ -137,7 +138,7 @@ def test_preview_shows_languages(app, office):
 def test_member_that_is_not_listed_is_counted_and_can_be_added_by_name(app, office):
     site = Site(app, office)
     db.run(
-        sending.save_signers,
+        save_signers,
         office.staff,
         letter_id=office.letter.id,
         signers=[Signer("Acme, Inc.", "Bob Ray", BOB)],

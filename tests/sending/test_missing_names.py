@@ -5,8 +5,8 @@ import pytest
 
 from portal import db
 from portal.core.permissions import Role
-from portal.members import service as members
-from portal.signoffs import service as signoffs
+from portal.members.registry.service import find_members_by_name, get_association
+from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from tests.sending.review_page import click, open_review, press, site  # noqa: F401  # A fixture.
 from tests.support.staff import add_staff
 
@@ -18,8 +18,8 @@ def map_fields(page):
 
 
 def list_printed_names(office):
-    (view,) = db.fetch(signoffs.list_letter_rounds, office.letter.id)
-    roll = db.fetch(signoffs.get_roll, view.id)
+    (view,) = db.fetch(list_letter_rounds, office.letter.id)
+    roll = db.fetch(get_roll, view.id)
     return [view.frame["association"]["names"], *(line.names for line in roll)]
 
 
@@ -53,7 +53,7 @@ def test_empty_names_do_not_block_sending(site, office, review):  # noqa: F811
 def test_circulating_stores_the_names(site, office, review):  # noqa: F811
     field = map_fields(review)["English name of 株式会社青空 (optional)"]
     press(site, review, 303, circulate="1", **{field: "Aozora Inc."})
-    assert db.read(members.find_members_by_name, office.staff, names=["Aozora Inc."])
+    assert db.read(find_members_by_name, office.staff, names=["Aozora Inc."])
 
 
 @pytest.mark.variation
@@ -62,7 +62,7 @@ def test_invalid_name_is_kept_and_nothing_is_saved(site, review, name, error):  
     field = map_fields(review)["English name of 株式会社青空 (optional)"]
     page = press(site, review, 422, send="1", missing_name_association="港湾協会", **{field: name})
     assert all(text in page for text in (error, f'value="{name}"', 'value="港湾協会"'))
-    assert "ja" not in db.fetch(members.get_association).names
+    assert "ja" not in db.fetch(get_association).names
 
 
 @pytest.mark.variation

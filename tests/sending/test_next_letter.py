@@ -8,19 +8,22 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
 from portal.members.people.signers import get_company_signers
 from portal.members.privacy import erase_person
 from portal.people import member_merge
 from portal.rehearsal.scenario import publish_working_copy
-from portal.sending import service as sending
 from portal.sending.copies import copy_with_settings
+from portal.sending.drafts import create_campaign, list_signers, save_signers
 from portal.sending.privacy import erase_planned_signer
 from portal.sending.signer_table import SignerTable
 from portal.sending.signers import read_signer_table
 from portal.signoffs import service as signoffs
+from portal.signoffs.models import Visibility
 from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.closing import cancel_round
 from tests.drafting.letters import FINISHED
 from tests.sending.link_visitor import JANE, YAMADA, Visitor
 from tests.sending.review_page import press
@@ -46,9 +49,7 @@ def copy(office):
 
 
 def list_emails(office):
-    return {
-        signer.email for signer in db.read(sending.list_signers, office.staff, letter_id=office.letter.id)
-    }
+    return {signer.email for signer in db.read(list_signers, office.staff, letter_id=office.letter.id)}
 
 
 def appoint(office, name, email, member_id=None):
@@ -68,8 +69,8 @@ def update_campaign(office, **changes):
 
 @pytest.mark.variation
 def test_copy_is_sent_in_three_submissions_with_settings_but_no_deadline_or_message(site, office):
-    update_campaign(office, collects_works=True, letter_options=campaigns.LetterOptions(numbered=True))
-    first = office.send(rule="unanimity", message="By Friday.", visibility=signoffs.Visibility.counts)
+    update_campaign(office, collects_works=True, letter_options=LetterOptions(numbered=True))
+    first = office.send(rule="unanimity", message="By Friday.", visibility=Visibility.counts)
     appoint(office, "Bob Ray", BOB)
     editor = site.post(office.staff, NEW, start="copy", copy=office.letter.id).location
     page = site.get(office.staff, site.post(office.staff, editor, **{"continue": "yes"}).location)
@@ -94,7 +95,7 @@ def test_copy_lists_only_members(office, change):
 
 def test_copy_lists_a_merged_company_once(office):
     view = office.send(f"Acme, Jane Smith, {JANE}\nDelta Ltd, Bob Ray, {BOB}")
-    db.run(signoffs.cancel_round, office.staff, round_id=view.id, reason="Too early.")
+    db.run(cancel_round, office.staff, round_id=view.id, reason="Too early.")
     ids = {"twin_id": office.members["Acme, Inc."], "kept_id": office.members["Delta Ltd"]}
     shown = db.read(member_merge.preview_member_merge, office.staff, **ids).digest
     db.run(member_merge.merge_members, office.staff, shown=shown, **ids)
@@ -140,10 +141,8 @@ def test_imported_title_is_shown_on_company_page_and_does_not_pass_to_successor(
 
 @pytest.mark.variation
 def test_planned_title_is_stored_and_erased(office):
-    db.run(sending.save_signers, office.staff, letter_id=office.letter.id, signers=TITLED)
-    assert (
-        db.read(sending.list_signers, office.staff, letter_id=office.letter.id)[0].title == "Head of Rights"
-    )
+    db.run(save_signers, office.staff, letter_id=office.letter.id, signers=TITLED)
+    assert db.read(list_signers, office.staff, letter_id=office.letter.id)[0].title == "Head of Rights"
     db.run(lambda session, _act: erase_planned_signer(session, [JANE]), office.staff)
     assert office.column("SELECT title FROM planned_signer") == [""]
 
@@ -192,7 +191,7 @@ def test_title_follows_subject_until_staff_set_one(office):
 @pytest.mark.variation
 def test_campaign_created_before_its_letter_keeps_its_title(office):
     earlier = replace(office.staff, at=office.staff.at - timedelta(seconds=1))
-    view = db.run(sending.create_campaign, earlier, addressee={"names": {}}, subject={"en": "Harbour fees"})
+    view = db.run(create_campaign, earlier, addressee={"names": {}}, subject={"en": "Harbour fees"})
     imported = import_text(LETTER, markdown=True)
     office.letter = db.run(create_imported_letter, office.staff, campaign_id=view.id, imported=imported)
     office.edit("Harbour fees", "Dock fees")
@@ -225,13 +224,11 @@ def test_officer_above_a_name_with_typographic_apostrophe_is_not_a_company():
 
 @pytest.mark.parametrize("names", [{}, {"en": "Port Authority"}])
 def test_options_about_the_recipient_are_copied_only_for_the_same_one(office, names):
-    options = campaigns.LetterOptions(numbered=True, cites_list=True, recipient_language="ja")
+    options = LetterOptions(numbered=True, cites_list=True, recipient_language="ja")
     update_campaign(office, letter_options=options)
     values = {"addressee": {"names": names}, "collects_works": False}
     office.letter = db.run(copy_with_settings, office.staff, letter_id=office.letter.id, **values)
-    assert get_campaign(office).letter_options == (
-        campaigns.LetterOptions(numbered=True) if names else options
-    )
+    assert get_campaign(office).letter_options == (LetterOptions(numbered=True) if names else options)
 
 
 @pytest.mark.variation
@@ -241,7 +238,7 @@ def test_review_warns_only_if_a_replaced_signer_is_typed_again(site, office):
     path = f"/drafts/{letter_id}/review"
     appoint(office, "Bob Ray", BOB)
     assert JANE not in site.get(office.staff, path)
-    db.run(sending.save_signers, office.staff, letter_id=letter_id, signers=TITLED)
+    db.run(save_signers, office.staff, letter_id=letter_id, signers=TITLED)
     assert f"({JANE}) is no longer the current signer" in site.get(office.staff, path)
 
 

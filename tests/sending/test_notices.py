@@ -8,12 +8,13 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.members import service as members
 from portal.members.people import service as people
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.signers import find_company_signer
+from portal.members.registry.service import create_member, load_member
+from portal.members.registry.validation import MemberRow
 from portal.notifications.models import Message
-from portal.sending.service import save_signers
+from portal.sending.drafts import save_signers
 from portal.sending.signers import read_signer_table
 from tests.application.small_app import client_of
 from tests.sending.link_visitor import JANE, Visitor, execute, read_mail
@@ -71,13 +72,13 @@ def test_correcting_the_contact_to_the_appointee_merges_the_two(office):
     member_id, jane = office.members["Acme, Inc."], CompanyPerson(JANE, "Jane Smith")
     office.send(appoint=[member_id])
     db.run(people.correct_person, office.staff, member_id=member_id, email="legal@acme.example", person=jane)
-    assert db.fetch(members.load_member, member_id).contact_email == JANE
+    assert db.fetch(load_member, member_id).contact_email == JANE
     assert db.fetch(find_company_signer, member_id).email == JANE
     assert JANE not in office.column("SELECT email FROM member_appointee")
 
 
 def test_member_without_an_address_is_left_out_and_named(app, office):
-    db.run(members.create_member, office.staff, row=members.MemberRow({"en": "Red Shed Ltd"}))
+    db.run(create_member, office.staff, row=MemberRow({"en": "Red Shed Ltd"}))
     staff = client_of(app, office.staff)
     table = press(staff, staff.get(f"/drafts/{office.letter.id}/signers"), "Add all members")
     assert "there is no email address: Red Shed Ltd" in table.text

@@ -12,9 +12,9 @@ from portal.core.actor import system_actor
 from portal.core.errors import StepUpRequiredError
 from portal.core.permissions import Role
 from portal.drafting.imports.reader import import_text
-from portal.identity import service as identity
-from portal.members import service as members
-from portal.sending import service as sending
+from portal.identity.people.service import create_person
+from portal.members.seats.service import add_seat
+from portal.sending.drafts import create_letter
 from portal.signoffs.answers.history import list_round_signoffs
 from portal.signoffs.offline.service import record_confirmed_answer
 from portal.signoffs.requests import service as requests
@@ -52,7 +52,7 @@ def test_notices_go_to_the_current_signer_with_a_personal_link(app, site, office
     office.send(f"Boyne, Brian Daly, {BRIAN}")
     boyne, imported = find_member(office, BRIAN), import_text(LETTER, markdown=True)
     addressee = {"names": {"en": "Port"}}
-    office.letter = db.run(sending.create_letter, office.staff, addressee=addressee, imported=imported)
+    office.letter = db.run(create_letter, office.staff, addressee=addressee, imported=imported)
     view = office.send(f"Boyne, Orla Byrne, {ORLA}\nACME, Jane Smith, {JANE}")
     before = read_mail(BRIAN)
     for suffix in ("", "/withdrawal", ""):
@@ -88,8 +88,8 @@ def test_only_a_lone_staff_user_confirms_in_one_step(site, office, record):  # n
     with pytest.raises(StepUpRequiredError):
         db.run(record_confirmed_answer, replace(office.staff, proof=None), round_id=view.id, member_id=acme)
     system = system_actor(office.staff.at)
-    person = db.run(identity.create_person, system, email="kim@ha.example", name="Kim Roe", language="en")
-    db.run(members.add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
+    person = db.run(create_person, system, email="kim@ha.example", name="Kim Roe", language="en")
+    db.run(add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
     assert 'name="confirm"' not in site.get(office.staff, path)
     assert "Ask a colleague" in record(view, acme, status=422, confirm="y").text
     assert office.column("SELECT id FROM heard_answer") == []

@@ -6,7 +6,7 @@ import io
 import pytest
 
 from portal import db
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import cancel_round
 from tests.sending.link_visitor import JANE, Visitor, find_last, letter
 from tests.sending.review_page import open_review, press, site
 
@@ -52,7 +52,7 @@ def test_refused_form_shows_the_text_of_a_field_that_it_no_longer_has(site):
 def test_answer_that_was_left_for_another_page_is_shown_once_signing_has_ended(app, letter):
     round_ = letter.send()
     jane = Visitor(app)
-    db.run(signoffs.cancel_round, letter.staff, round_id=round_.id, reason="A clearer text.")
+    db.run(cancel_round, letter.staff, round_id=round_.id, reason="A clearer text.")
     jane.press("Upload your works list", title="Head of Rights", do="change")
     assert "Head of Rights" in jane.text.partition("Your input")[2]
 

@@ -11,6 +11,7 @@ from portal import db
 from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import invite_members
 from portal.sending.signers import MAX_SIGNERS
 from tests.drafting.letters import FINISHED
 from tests.sending import review_page
@@ -42,9 +43,7 @@ def test_letter_is_sent_through_letter_signers_and_review_pages(site, office):
 @pytest.mark.variation
 def test_letter_that_would_reach_nobody_is_not_sent(site, office):
     staff, letter = office.staff, office.letter
-    db.run(
-        campaigns.invite_members, staff, campaign_id=letter.campaign_id, member_ids=office.members.values()
-    )
+    db.run(invite_members, staff, campaign_id=letter.campaign_id, member_ids=office.members.values())
     path = f"/drafts/{letter.id}/review"
     assert site.client(staff).get(path).location.endswith("/signers")
     fields = {**read_review_form(site.get(staff, f"{path}?sign_on=1")), "send": "1", "sign_on": ""}

@@ -17,8 +17,8 @@ from portal.drafting.imports.addressees import detect_addressee
 from portal.drafting.imports.reader import ImportedLetter, import_text
 from portal.drafting.imports.service import set_subject
 from portal.drafting.prosemirror import EditorMode, source_to_json
-from portal.members import service as members
-from portal.sending import service as sending
+from portal.members.registry.service import get_association
+from portal.sending.drafts import create_letter
 from tests.drafting.letters import FINISHED
 from tests.sending.review_page import site  # noqa: F401  # a fixture
 from tests.sending.secretary import Secretary
@@ -98,7 +98,7 @@ def test_organisation_below_a_person_becomes_the_recipient(user):
 
 @pytest.mark.variation
 def test_association_is_not_offered_as_its_own_signer(user):
-    name = db.read(lambda session, _: members.get_association(session), user.staff).names["en"]
+    name = db.read(lambda session, _: get_association(session), user.staff).names["en"]
     user.start(text=FINISHED.replace("Lapsed Locks Ltd", f"Lapsed Locks Ltd\n{name}")).submit()
     companies = list_offered_companies(user)
     assert ("Lapsed Locks Ltd" in companies, name in companies) == (True, False)
@@ -157,9 +157,7 @@ def test_imported_images_are_stored_with_the_draft(app, office):
         app.extensions["rensho-house"].files,
         ImportedLetter({"en": text}, images={image.file: data}),
     )
-    letter = db.run(
-        sending.create_letter, office.staff, addressee={"names": {}}, imported=imported, files=files
-    )
+    letter = db.run(create_letter, office.staff, addressee={"names": {}}, imported=imported, files=files)
     assert db.read(working_copy.parse_working_copy, office.staff, letter_id=letter.id).subject == {
         "en": "Map"
     }

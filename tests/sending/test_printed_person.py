@@ -11,17 +11,18 @@ from portal.core.errors import ValidationError
 from portal.core.permissions import Role
 from portal.letters.issuance.snapshot import build_reviewed_record
 from portal.letters.issuance.vote_summary import summarize_answer
-from portal.members.service import EvidenceUpload
+from portal.members.seats.authority import EvidenceUpload
 from portal.sending.sign_on.review import accept_requests
-from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.entry import parse_printed_person
+from portal.signoffs.answers.preparation import prepare_answer
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import OfflineAnswerSource
 from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.receipts.pdf import render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import SPECIMENS
 from portal.signoffs.rounds import freezing
+from portal.signoffs.rounds.closing import close_round
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.sending import sign_on_visitor as sign_on
 from tests.sending.link_visitor import JANE, read_mail, revise
@@ -88,7 +89,7 @@ def test_joint_issuer_prints_its_president_and_the_evidence_names_who_acted(app,
     assert "Jane" not in json.dumps(record["signatories"])
     answers = db.fetch(tally.current_signoffs, view.id, office.staff.at)
     assert ["Name to print", DECLARED] in summarize_answer(*answers.values(), "en")["evidence"]
-    db.run(signoffs.close_round, office.staff, round_id=view.id)
+    db.run(close_round, office.staff, round_id=view.id)
     assert "Name declared by Jane Smith" in site.get(office.staff, f"/rounds/{view.id}")
 
 
@@ -110,7 +111,7 @@ def test_name_survives_a_detour_and_is_confirmed_after_a_revision(app, office, v
 def test_prepared_answer_offers_its_name_to_the_signer(office, visit):  # noqa: F811
     view = office.send(letter_options=SIGNERS)
     db.run(
-        signoffs.prepare_answer,
+        prepare_answer,
         replace(office.staff, member_id=office.members["Acme, Inc."], roles=frozenset({Role.contributor})),
         round_id=view.id,
         decision="approve",

@@ -17,14 +17,18 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.drafting.imports.reader import import_text
 from portal.sending import service as sending
+from portal.sending.drafts import create_letter
 from portal.sending.signers import read_signer_table
 from portal.tasks import service as tasks
-from portal.works import service as works
+from portal.tasks.dto import NextLink, ProgressUnit, TaskStep
 from portal.works.fields.identifiers import Identifier, IdentifierScheme
 from portal.works.fields.work import KIND_LABELS, WorkKind, WorkRow
+from portal.works.lists.service import get_works_list, replace_rows
 from portal.works.published_lists import service
 from portal.works.published_lists.result_pages import ResultIndex
 from portal.works.published_lists.service import list_results
+from portal.works.submissions.review import return_submission
+from portal.works.submissions.service import submit_list
 from tests.application.small_app import client_of, submit
 from tests.identity.pages import small_app
 from tests.reports.test_stats import record_statements
@@ -50,7 +54,7 @@ class Site:
 
     def __init__(self, app, office, *, for_comments=False):
         values = {"addressee": {"names": {"en": "Ministry"}}, "imported": import_text(LETTER, markdown=True)}
-        office.letter = db.run(sending.create_letter, office.staff, **values, collects_works=True)
+        office.letter = db.run(create_letter, office.staff, **values, collects_works=True)
         if for_comments:
             signers = read_signer_table(LINES).signers
             db.run(sending.circulate_letter, office.staff, letter_id=office.letter.id, signers=signers)
@@ -66,12 +70,12 @@ class Site:
         self.run_check()
 
     def submit(self, holder, *rows):
-        if previous := db.read(works.get_works_list, holder.act, **holder.scope).submission:
+        if previous := db.read(get_works_list, holder.act, **holder.scope).submission:
             scope = {**holder.scope, "submission_id": previous.id}
-            db.run(works.return_submission, self.office.staff, **scope, reason="Incomplete.")
-        db.run(works.replace_rows, holder.act, **holder.scope, rows=rows)
-        version = db.read(works.get_works_list, holder.act, **holder.scope).version
-        db.run(works.submit_list, holder.act, **holder.scope, consent="public", shown=version)
+            db.run(return_submission, self.office.staff, **scope, reason="Incomplete.")
+        db.run(replace_rows, holder.act, **holder.scope, rows=rows)
+        version = db.read(get_works_list, holder.act, **holder.scope).version
+        db.run(submit_list, holder.act, **holder.scope, consent="public", shown=version)
 
     def upload(self, data):
         file = io.BytesIO(data), "list.csv"
@@ -183,7 +187,7 @@ def test_resubmitting_and_checking_again_keep_answers_to_unchanged_works(tmp_pat
 def test_answer_from_0_3_about_a_work_with_a_url_survives_new_checks(site, confirm, creators, line):
     jane = site.jane
     site.submit(jane, replace(LIGHTS, url="https://acme.example/lights"))
-    submission_ids = {jane.act.member_id: db.read(works.get_works_list, jane.act, **jane.scope).submission.id}
+    submission_ids = {jane.act.member_id: db.read(get_works_list, jane.act, **jane.scope).submission.id}
     old = replace(site.check, id=new_id(), kinds=None, submission_ids=submission_ids)
     without_url = service.get_fingerprint(LIGHTS)
     match = service.FoundWork(jane.act.member_id, 1, without_url, False, line, LIGHTS.title, creators, "")
@@ -207,11 +211,11 @@ def test_check_queued_by_0_3_is_run(site):
         key="works.check:queued-by-0.3",
         title=msg("Check works against “%(name)s”", name="Old Shelf"),
         steps=(
-            tasks.TaskStep(msg("Read file")),
-            tasks.TaskStep(msg("Compare works"), 9, tasks.ProgressUnit.rows),
+            TaskStep(msg("Read file")),
+            TaskStep(msg("Compare works"), 9, ProgressUnit.rows),
         ),
         payload={**CITATION, "name": "Old Shelf", "campaign_id": campaign_id, "file_digest": digest},
-        onward=tasks.NextLink(site.path, msg("View results")),
+        onward=NextLink(site.path, msg("View results")),
         given=digest,
     )
     site.app.extensions["rensho-worker"]().drain()

@@ -10,8 +10,8 @@ from portal import db
 from portal.campaigns.secrets import list_terms
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.seats.service import add_seat
 from portal.sending.signers import read_signer_table
 from portal.signoffs import tally
 from portal.signoffs.signed_works.confirmation import report_unsigned_list
@@ -50,8 +50,8 @@ def open_form(staff, view):
 
 def add_colleague(office):
     system = system_actor(office.staff.at)
-    person = db.run(identity.create_person, system, email=KIM, name="Kim Roe", language="en")
-    db.run(members.add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
+    person = db.run(create_person, system, email=KIM, name="Kim Roe", language="en")
+    db.run(add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
     return replace(office.staff, person_id=person.id)
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from portal import db
 from portal.core.errors import Conflict
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from portal.sending.signers import Signer
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds import reminders
@@ -78,7 +78,7 @@ def test_batch_is_rejected_if_one_company_has_no_request(office):
 def test_reminding_more_signers_takes_no_more_statements(office):
     emails = [f"pat@studio{n}.example" for n in range(24)]
     for email in emails[::2]:
-        db.run(identity.create_person, office.staff, email=email, name="Pat Lee", language="en")
+        db.run(create_person, office.staff, email=email, name="Pat Lee", language="en")
     view = office.send([Signer(f"Studio {n}", "Pat Lee", email) for n, email in enumerate(emails)])
     member_ids = office.column("SELECT member_id FROM roll_entry")
 

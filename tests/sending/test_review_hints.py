@@ -7,9 +7,9 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.drafting.imports.reader import import_text
-from portal.identity import service as identity
-from portal.members import service as members
-from portal.sending import service as sending
+from portal.identity.people.service import create_person
+from portal.members.seats.service import add_seat
+from portal.sending.drafts import create_letter
 from tests.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
 from tests.sending.test_without_mail_server import enter_server
 from tests.signoffs.rounds.review_form import read_review_form
@@ -23,7 +23,7 @@ LOCAL_LINKS = "Members cannot open your links"
 def start_letter(office, *address):
     addressee = {"names": {"en": "Ministry"}, "address": {"en": list(address)}}
     imported = import_text(LETTER, markdown=True)
-    office.letter = db.run(sending.create_letter, office.staff, addressee=addressee, imported=imported)
+    office.letter = db.run(create_letter, office.staff, addressee=addressee, imported=imported)
 
 
 def test_review_points_out_brackets_in_the_address_and_shows_the_list_format(site, office):  # noqa: F811
@@ -71,10 +71,8 @@ def test_new_letter_needs_as_many_countersignatures_as_the_last(site, office):  
 
 def add_officer(office):
     system = system_actor(office.staff.at)
-    person = db.run(identity.create_person, system, email="ono@guild.example", name="Rei Ono", language="en")
-    db.run(
-        members.add_seat, system, person_id=person.id, member_id=None, roles=[Role.officer], authority="Chair"
-    )
+    person = db.run(create_person, system, email="ono@guild.example", name="Rei Ono", language="en")
+    db.run(add_seat, system, person_id=person.id, member_id=None, roles=[Role.officer], authority="Chair")
 
 
 def test_local_links_are_pointed_out_once_there_is_a_mail_server(app, site, office):  # noqa: F811

@@ -8,21 +8,26 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation, end_participation, invite_members
 from portal.core.actor import system_actor
 from portal.core.digest import hash_token
 from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequiredError, ValidationError
 from portal.core.permissions import Role
-from portal.members import service as members
 from portal.members.invitations.contacts import invite_contacts
 from portal.members.invitations.joining import join_as_contact
 from portal.members.models import Invitation, Member
+from portal.members.registry.service import create_member
+from portal.members.registry.validation import MemberRow
 from portal.sending import drafts
 from portal.sending import service as sending
 from portal.sending.privacy import erase_planned_signer
 from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, Signer, read_signer_table
 from portal.signoffs import service as signoffs
+from portal.signoffs.rounds import queries
 from portal.signoffs.rounds.frame import get_assurance
+from portal.signoffs.rounds.opening import add_to_roll
 from portal.signoffs.rounds.roll import digest_roll
+from portal.signoffs.tally import get_tally
 from tests.support.scenarios.office import LINES
 
 pytestmark = pytest.mark.both_databases
@@ -31,7 +36,7 @@ LATE_SIGNER = Signer("Zenith Oy", "Zoe Berg", "zoe@zenith.example")
 
 
 def get_roll(office, view):
-    return db.read(lambda session, _act: signoffs.get_roll(session, view.id), office.staff)
+    return db.read(lambda session, _act: queries.get_roll(session, view.id), office.staff)
 
 
 def list_mail(office):
@@ -50,8 +55,8 @@ def test_sole_staff_user_sends_letter_without_step_up(office):
 @pytest.mark.variation
 @pytest.mark.parametrize(("name", "stored"), [("Hal Wood", "hal@ochre.example"), ("Hal Stone", "")])
 def test_sending_fills_in_the_missing_address_of_the_same_contact(office, name, stored):
-    row = members.MemberRow(names={"en": "Ochre"}, country="AU", contact_name="Hal Wood")
-    db.run(members.create_member, office.staff, row=row, require_reading=False)
+    row = MemberRow(names={"en": "Ochre"}, country="AU", contact_name="Hal Wood")
+    db.run(create_member, office.staff, row=row, require_reading=False)
     office.send(f"Ochre, {name}, hal@ochre.example", act=replace(office.staff, proof=None))
     assert office.column("SELECT contact_email FROM member WHERE contact_name = 'Hal Wood'") == [stored]
     assert list_mail(office) == ["signoffs/request"]
@@ -111,7 +116,7 @@ def test_rule_can_name_company_that_is_not_yet_a_member(office):
 def test_sending_new_revision_replaces_vote_and_reuses_signers(office_on_each_database):
     office = office_on_each_database
     db.run(
-        sending.save_signers,
+        drafts.save_signers,
         office.staff,
         letter_id=office.letter.id,
         signers=read_signer_table(LINES).signers,
@@ -119,7 +124,7 @@ def test_sending_new_revision_replaces_vote_and_reuses_signers(office_on_each_da
     first = office.send()
     assert office.column("SELECT email FROM planned_signer") == []
     office.edit("keep", "lower")
-    signers = db.read(sending.list_signers, office.staff, letter_id=office.letter.id)
+    signers = db.read(drafts.list_signers, office.staff, letter_id=office.letter.id)
     second = office.send(signers)
     assert (second.revision_number, second.roll_digest) == (2, first.roll_digest)
     assert office.column("SELECT state FROM round ORDER BY number") == ["cancelled", "open"]
@@ -136,15 +141,15 @@ def test_sending_updates_campaign_title_from_edited_subject(office):
 def test_roll_excludes_members_that_left_or_have_nobody_to_ask(office):
     campaign_id, system = office.letter.campaign_id, system_actor(office.staff.at)
     invited, left = office.members["Delta Ltd"], office.members["Delta GmbH"]
-    db.run(campaigns.invite_members, office.staff, campaign_id=campaign_id, member_ids=[invited, left])
-    db.run(campaigns.answer_invitation, system, campaign_id=campaign_id, member_id=left, join=True)
-    db.run(campaigns.end_participation, system, campaign_id=campaign_id, member_id=left)
+    db.run(invite_members, office.staff, campaign_id=campaign_id, member_ids=[invited, left])
+    db.run(answer_invitation, system, campaign_id=campaign_id, member_id=left, join=True)
+    db.run(end_participation, system, campaign_id=campaign_id, member_id=left)
     with pytest.raises(ValidationError):
         office.send("Delta GmbH, B, b@delta.example")
     view = office.send()
     assert {line.member_id for line in get_roll(office, view)} & {invited, left} == set()
     with pytest.raises(Conflict, match="Delta GmbH is no longer taking part"):
-        db.run(signoffs.add_to_roll, office.staff, round_id=view.id, member_id=left)
+        db.run(add_to_roll, office.staff, round_id=view.id, member_id=left)
 
 
 def test_sending_or_circulating_at_strict_assurance_needs_step_up(office):
@@ -170,7 +175,7 @@ def test_company_added_to_open_vote_is_timestamped_logged_and_counted(office_on_
     assert (opened.roll_digest, view.roll_digest) == (digest_roll(roll[:2]), digest_roll(roll))
     assert office.column("SELECT roll_digest FROM round") == [opened.roll_digest]
     assert "signoffs:roll:extended" in office.column("SELECT kind FROM log_entry")
-    assert db.read(lambda session, act: signoffs.get_tally(session, view.id, act.at), office.staff).roll == 3
+    assert db.read(lambda session, act: get_tally(session, view.id, act.at), office.staff).roll == 3
     assert (line, list_mail(office)) == (roll[2], ["signoffs/request"] * 3)
 
 
@@ -185,24 +190,20 @@ def test_adding_company_to_vote_is_rejected_if_duplicate_late_or_unauthorized(of
         )
     arguments = {"round_id": view.id, "member_id": office.members["Delta Ltd"]}
     with pytest.raises(Conflict, match="has ended"):
-        db.run(
-            signoffs.add_to_roll, replace(office.staff, at=view.deadline + timedelta(seconds=1)), **arguments
-        )
+        db.run(add_to_roll, replace(office.staff, at=view.deadline + timedelta(seconds=1)), **arguments)
     with pytest.raises(Forbidden):
-        db.run(signoffs.add_to_roll, replace(office.staff, roles=frozenset({Role.officer})), **arguments)
+        db.run(add_to_roll, replace(office.staff, roles=frozenset({Role.officer})), **arguments)
 
 
 def test_erasure_clears_name_and_email_from_planned_signers(office):
     db.run(
-        sending.save_signers,
+        drafts.save_signers,
         office.staff,
         letter_id=office.letter.id,
         signers=read_signer_table(LINES).signers,
     )
     db.run(lambda session, _act: erase_planned_signer(session, ["Jane@acme.example"]), office.staff)
-    assert db.read(sending.list_signers, office.staff, letter_id=office.letter.id)[0] == Signer(
-        "ACME", "", ""
-    )
+    assert db.read(drafts.list_signers, office.staff, letter_id=office.letter.id)[0] == Signer("ACME", "", "")
 
 
 def test_sending_to_more_signers_than_the_limit_is_rejected(office):

@@ -7,7 +7,8 @@ import pytest
 
 from portal import db
 from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
-from portal.members import service as members
+from portal.members.registry.service import edit_member, load_member
+from portal.members.registry.validation import MemberRow
 from portal.sending import drafts
 from tests.sending.link_visitor import JANE, Visitor, read_mail, revise
 from tests.sending.test_colleagues import get_signer, set_contact, settle_endings
@@ -58,9 +59,9 @@ def test_signed_in_reader_cannot_sign_without_a_valid_name(app, office, signers,
 def test_successor_without_a_name_does_not_get_the_leavers(office):
     set_contact(office, JANE)
     office.send()
-    member = db.fetch(members.load_member, office.members[ACME])
-    row = replace(members.MemberRow.from_view(member), contact_email=INFO, contact_name="")
-    db.run(members.edit_member, office.staff, member_id=member.id, row=row, shown=member.digest)
+    member = db.fetch(load_member, office.members[ACME])
+    row = replace(MemberRow.from_view(member), contact_email=INFO, contact_name="")
+    db.run(edit_member, office.staff, member_id=member.id, row=row, shown=member.digest)
     settle_endings(office)
     assert (get_signer(office).name, get_signer(office).email) == ("", INFO)
 

@@ -4,6 +4,7 @@ import pytest
 
 from portal import db
 from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.progress import list_rounds_to_report
 from portal.signoffs.sign_on import links
 from tests.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
@@ -86,7 +87,7 @@ def test_unchanged_letter_is_sent_again_without_lapsing_or_warning(site, office)
     visitor = Visitor(site.app, get_link(office).path)
     visitor.ask()
     visitor.confirm()
-    db.run(signoffs.cancel_round, office.staff, round_id=round_id, reason="The deadline is wrong.")
+    db.run(cancel_round, office.staff, round_id=round_id, reason="The deadline is wrong.")
     page = site.get(office.staff, f"/drafts/{office.letter.id}/review")
     assert "will lapse" not in page
     press(site, page, 303, send="1")
@@ -95,7 +96,7 @@ def test_unchanged_letter_is_sent_again_without_lapsing_or_warning(site, office)
 
 def test_sign_on_page_hides_letter_and_reason_after_round_is_cancelled(site, office):  # noqa: F811
     round_id = send_with_link_only(site, office).rpartition("/")[2]
-    db.run(signoffs.cancel_round, office.staff, round_id=round_id, reason="Second thoughts.")
+    db.run(cancel_round, office.staff, round_id=round_id, reason="Second thoughts.")
     page = Visitor(site.app, get_link(office).path).response.text
     assert "not open for signature at the moment" in page
     assert not any(text in page for text in ("Second thoughts.", "keep the fees"))

@@ -23,18 +23,18 @@ from portal.letters import service as letters
 from portal.letters.issuance.service import preview_issue
 from portal.letters.preflight.service import check_round
 from portal.letters.preflight.supporters import check_resending
-from portal.members import service as members
-from portal.members.registry.logos import describe_image
+from portal.members.registry.logos import describe_image, prepare_logo
 from portal.people.signers import list_signers
 from portal.privacy import erasure
 from portal.rehearsal import scenario
 from portal.sending.drafts import suggest_signers
 from portal.sending.sign_on import queue, review
 from portal.sending.sign_on.queue import is_free_mail
-from portal.signoffs import service as signoffs
+from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.requests.case import choose_stage
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.privacy import erase_signer
+from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.sign_on.lifecycle import purge_requests
 from portal.signoffs.signed_works.entries import list_entries
 from portal.signoffs.voiding.service import void_approval
@@ -155,7 +155,7 @@ def test_request_is_accepted_as_member_answer_only_for_unanswered_member_on_roll
 
 
 def test_staff_see_the_logo_of_a_pending_request(app, desk):
-    png = members.prepare_logo(make_image())
+    png = prepare_logo(make_image())
     app.extensions["rensho-house"].files.put(png)
     (key,) = desk.ask("Nova", logo=describe_image(png))
     path, client = f"/sign-on-requests/{key}/logo.png", client_for(app, desk.staff.person_id)
@@ -174,7 +174,7 @@ def test_requests_survive_closing_and_join_a_supplement_after_issue(app, desk):
     assert "Supporter" in page.partition("Signatories (")[2]
     assert "2 requests to sign that have not been reviewed" in page
     digests = {"revision_digest": desk.round.revision_digest, "frame_digest": desk.round.frame_digest}
-    db.run(signoffs.countersign_letter, desk.staff, round_id=desk.round.id, **digests)
+    db.run(countersign_letter, desk.staff, round_id=desk.round.id, **digests)
     assert "Accept selected" not in desk.status(app)
     with pytest.raises(Conflict, match="afterwards as late signers"):
         desk.accept([late])
@@ -191,7 +191,7 @@ def test_requests_survive_closing_and_join_a_supplement_after_issue(app, desk):
 
 def test_requests_stay_pending_while_the_letter_is_not_out_for_signature(app, desk):
     ids = desk.ask("Nova")
-    db.run(signoffs.cancel_round, desk.staff, round_id=desk.round.id, reason="Too early.")
+    db.run(cancel_round, desk.staff, round_id=desk.round.id, reason="Too early.")
     assert "once it is sent again" in desk.post(app, request=ids)
     assert desk.supporters == []
 
@@ -347,7 +347,7 @@ def test_supporter_that_missed_a_revision_hears_of_the_issue_and_can_join_late(a
     (row,) = desk.queue.rows
     assert (row.supporter.state, row.supporter.signoff.act["round"]["revision"]) == ("signed", 2)
     assert "Not asked yet" not in client_for(app, desk.staff.person_id).get(f"/rounds/{row.round.id}").text
-    db.run(signoffs.close_round, desk.staff, round_id=row.round.id)
+    db.run(close_round, desk.staff, round_id=row.round.id)
     desk.seal(app, row.round)
     stage = db.fetch(
         lambda session: choose_stage(session, desk.staff.at, session.get(SignatureRequest, first_id))
@@ -392,7 +392,7 @@ def test_staff_and_visitor_are_told_that_a_narrower_choice_applies(app, desk):
 def test_later_request_narrows_a_members_signature(app, desk):
     jane = {"email": "jane@acme.example", "email_key": "jane@acme.example"}
     desk.answer_for_acme(*desk.ask("Acme", **jane))
-    db.run(signoffs.close_round, desk.staff, round_id=desk.round.id)
+    db.run(close_round, desk.staff, round_id=desk.round.id)
     with db.transaction() as session:
         session.execute(sa.text("DELETE FROM message"))
     desk.run(review.reject_requests, request_ids=desk.ask("Acme", naming="unnamed", **jane))
@@ -473,7 +473,7 @@ def test_voided_signers_address_is_not_suggested(desk):
 
 
 def test_review_says_that_supporters_do_not_see_the_reasons(app, desk):
-    db.run(signoffs.cancel_round, desk.staff, round_id=desk.round.id, reason="Too early.")
+    db.run(cancel_round, desk.staff, round_id=desk.round.id, reason="Too early.")
     desk.office.edit("fees as", "dues as")
     path = app.url_map.bind("").build("sending.review", {"letter_id": desk.round.letter_id})
     assert "Supporters will not." in client_for(app, desk.staff.person_id).get(path).text

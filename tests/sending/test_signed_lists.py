@@ -7,17 +7,27 @@ import pytest
 from portal import db
 from portal.campaigns import member_emails
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.seats.service import add_seat
 from portal.signoffs.requests import service as requests
 from portal.signoffs.signed_works.signing_list import ListEntry, submit_entry
-from portal.works import service as works
 from portal.works.claim_rules import NOT_OURS
+from portal.works.claims.service import answer_claims, list_work_claims, mark_joint
 from portal.works.fields.columns import WorkField
+from portal.works.fields.work import WorkListing
 from portal.works.formats import spreadsheet
-from portal.works.lists.service import reopen_list
+from portal.works.lists.service import (
+    delete_row,
+    get_works_list,
+    reopen_list,
+    replace_rows,
+    save_row,
+    undo_last_change,
+)
 from portal.works.lists.signed import SignedListError
+from portal.works.lists.uploads import confirm_upload
 from portal.works.submissions.reuse import fill_list
+from portal.works.submissions.service import submit_list
 from tests.conftest import make_actor
 from tests.sending.link_visitor import JANE, Visitor, letter
 from tests.support.audit.readers import run_worker
@@ -28,9 +38,9 @@ ACME, OMAR = "Acme, Inc.", "omar@acme.example"
 
 
 def add_user(office, role, email=OMAR):
-    person = db.run(identity.create_person, office.staff, email=email, name="Omar Diaz", language="en")
+    person = db.run(create_person, office.staff, email=email, name="Omar Diaz", language="en")
     ids = {"person_id": person.id, "member_id": office.members[ACME]}
-    db.run(members.add_seat, office.staff, **ids, roles=[role], authority="Counsel")
+    db.run(add_seat, office.staff, **ids, roles=[role], authority="Counsel")
     return make_actor(role, **ids, at=office.staff.at, person_name=person.name)
 
 
@@ -54,19 +64,19 @@ def test_account_that_cannot_sign_cannot_write_a_signed_list(app, letter, scope,
     colleague = add_user(letter, role)
     sign(app)
     db.run(reopen_list, add_user(letter, Role.signatory, "deputy@acme.example"), **scope)
-    shown = db.read(works.get_works_list, colleague, **scope).version
+    shown = db.read(get_works_list, colleague, **scope).version
     writes = {
-        works.save_row: {
+        save_row: {
             "cells": {WorkField.title_en: "Renamed", WorkField.kind: "film"},
             "number": 1,
             "shown": shown,
         },
-        works.delete_row: {"number": 1, "shown": shown},
-        works.undo_last_change: {"shown": shown},
-        works.replace_rows: {"rows": []},
-        works.confirm_upload: {"shown": ""},
-        works.submit_list: {"consent": "withheld"},
-        fill_list: {"rows": [], "consent": works.WorkListing.public},
+        delete_row: {"number": 1, "shown": shown},
+        undo_last_change: {"shown": shown},
+        replace_rows: {"rows": []},
+        confirm_upload: {"shown": ""},
+        submit_list: {"consent": "withheld"},
+        fill_list: {"rows": [], "consent": WorkListing.public},
         reopen_list: {},
     }
     for write, arguments in writes.items():
@@ -145,12 +155,10 @@ def test_company_admin_cannot_disclaim_a_signed_work(app, letter, scope):
         **target,
     )
     sign(app, "nao@aozora.example")
-    keys = [
-        claim.key for claim in db.read(works.list_work_claims, letter.staff, campaign_id=scope["campaign_id"])
-    ]
+    keys = [claim.key for claim in db.read(list_work_claims, letter.staff, campaign_id=scope["campaign_id"])]
     with pytest.raises(SignedListError):
-        db.run(works.answer_claims, admin, **scope, keys=keys, answer=NOT_OURS)
-    assert db.run(works.mark_joint, admin, **scope, keys=keys) == 1
+        db.run(answer_claims, admin, **scope, keys=keys, answer=NOT_OURS)
+    assert db.run(mark_joint, admin, **scope, keys=keys) == 1
 
 
 @pytest.mark.variation

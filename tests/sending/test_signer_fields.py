@@ -7,11 +7,12 @@ import pytest
 
 from portal import db
 from portal.core.errors import ValidationError
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from portal.members.invitations.signers import Invitee
 from portal.privacy.data_export import export_personal_data
 from portal.sending import service as sending
 from portal.sending.copies import copy_with_settings
+from portal.sending.drafts import list_signers, save_signers
 from portal.sending.models import PlannedSigner
 from portal.sending.signer_table import Row, SignerTable
 from portal.sending.signers import Signer, read_signer_table
@@ -32,7 +33,7 @@ def submit(office, use_case, details):
 
 
 def reopen(office):
-    (signer,) = db.read(sending.list_signers, office.staff, letter_id=office.letter.id)
+    (signer,) = db.read(list_signers, office.staff, letter_id=office.letter.id)
     return get_details(signer)
 
 
@@ -84,14 +85,14 @@ def test_successor_in_the_table_inherits_no_details():
 def test_overlong_detail_is_rejected(office):
     for key, detail in SIGNER_DETAILS.items():
         with pytest.raises(ValidationError):
-            submit(office, sending.save_signers, {key: "x" * (detail.max_length + 1)})
+            submit(office, save_signers, {key: "x" * (detail.max_length + 1)})
 
 
 def test_signers_and_status_show_details_before_and_after_sending(app, office, monkeypatch):
     for key, detail in SIGNER_DETAILS.items():
         monkeypatch.setitem(SIGNER_DETAILS, key, replace(detail, is_on_status=True))
     site = Site(app, office)
-    for use_case in (sending.save_signers, sending.circulate_letter):
+    for use_case in (save_signers, sending.circulate_letter):
         submit(office, use_case, FIRST)
         for path in (f"/drafts/{office.letter.id}/signers", f"/campaigns/{office.letter.campaign_id}/status"):
             page = site.get(office.staff, path)
@@ -133,8 +134,8 @@ def test_title_that_only_the_signer_entered_is_not_listed_again(app, office):
 
 def test_details_are_exported(office):
     submit(office, sending.circulate_letter, FIRST)
-    submit(office, sending.save_signers, SECOND)
-    person = db.run(identity.create_person, office.staff, email=JANE, name="Jane Smith", language="en")
+    submit(office, save_signers, SECOND)
+    person = db.run(create_person, office.staff, email=JANE, name="Jane Smith", language="en")
     export = db.read(export_personal_data, replace(office.staff, person_id=person.id))
     assert FIRST.items() <= export["signature_requests"][0].items()
     assert SECOND.items() <= export["planned_signatures"][0].items()

@@ -6,7 +6,8 @@ import pytest
 
 from portal import db
 from portal.core.errors import StaleDataError
-from portal.members import service as members
+from portal.members.registry.service import edit_member
+from portal.members.registry.validation import MemberRow
 from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
 from tests.sending.link_visitor import JANE, Visitor, read_mail, revise
 from tests.support.scenarios.signer_names import ANSWER, SignerNames
@@ -142,8 +143,8 @@ def test_staff_who_adopt_the_signers_own_correction_ask_nothing(case):
 def test_new_request_asks_about_the_signature_only_if_the_name_is_similar(case, name, is_asked):
     case.sign()
     member = case.get_member()
-    row = replace(members.MemberRow.from_view(member), contact_name=name)
-    db.run(members.edit_member, case.office.staff, member_id=member.id, row=row, shown=member.digest)
+    row = replace(MemberRow.from_view(member), contact_name=name)
+    db.run(edit_member, case.office.staff, member_id=member.id, row=row, shown=member.digest)
     case.run_jobs()
     assert ("Please confirm your name" in "".join(read_mail(JANE))) == is_asked
     assert (case.preview()[0], len(case.list_warnings())) == ("Jane Smith", is_asked)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from portal.signoffs.service import Visibility
+from portal.signoffs.models import Visibility
 from tests.sending.link_visitor import JANE, YAMADA, Visitor, letter
 
 __all__ = ["letter"]  # fixture

@@ -6,7 +6,7 @@ import lxml.html
 import pytest
 
 from portal import db
-from portal.sending import service as sending
+from portal.sending.drafts import list_signers
 from portal.sending.signer_table import PAGE_SIZE
 from portal.sending.signers import MAX_SIGNERS
 from tests.sending.review_page import site  # noqa: F401  # a fixture
@@ -37,7 +37,7 @@ class TableUser(Secretary):
 
     @property
     def saved(self):
-        return db.read(sending.list_signers, self.staff, letter_id=self.letter_id)
+        return db.read(list_signers, self.staff, letter_id=self.letter_id)
 
 
 @pytest.fixture

@@ -8,10 +8,11 @@ import pytest
 from portal import db
 from portal.core.errors import Conflict, Forbidden, StepUpRequiredError
 from portal.core.permissions import Role
-from portal.identity import service as identity
+from portal.identity.people.service import find_person
 from portal.identity.sso import presets
-from portal.members import service as members
+from portal.identity.sso.providers import enable_provider
 from portal.members.accounts import send_password_link
+from portal.members.seats.service import end_seat, list_active_seats
 from portal.signoffs.requests.service import request_signature
 from tests.sending.link_visitor import JANE, find_last, letter
 from tests.signoffs.requests.helpers import PASSWORD, configure, create_account
@@ -38,7 +39,7 @@ def test_code_does_not_give_a_password_where_a_provider_covers_the_address(acme)
     assert not jane.has_field("password")
     jane.post(jane.url, answer="accept", name="Jane Smith", password=PASSWORD)
     assert "Accept this invitation with your company account" in jane.text
-    assert db.fetch(identity.find_person, JANE) is None
+    assert db.fetch(find_person, JANE) is None
 
 
 @pytest.mark.parametrize("verified", [None, pytest.param(False, marks=pytest.mark.variation)])
@@ -109,7 +110,7 @@ def test_enabling_the_provider_again_ends_a_code_session(acme):
     jane = join(acme)
     acme.disable_provider()
     jane.open(jane.link).start_session()
-    db.run(identity.enable_provider, acme.staff, provider_id=acme.provider_id)
+    db.run(enable_provider, acme.staff, provider_id=acme.provider_id)
     assert not jane.open(jane.link).has_field("naming")
 
 
@@ -122,7 +123,7 @@ def test_user_with_a_second_factor_gets_a_password_from_an_administrator(acme, l
     acme.disable_provider()
     assert "Ask the association to send you a link" in jane.open(jane.link).text
 
-    staff = acme.browse_as_staff().open(f"/people/{db.fetch(identity.find_person, JANE).id}")
+    staff = acme.browse_as_staff().open(f"/people/{db.fetch(find_person, JANE).id}")
     staff.press("Send password link", code=acme.get_staff_code())
     acme.wait(days=2)
     jane.open(find_last(JANE, r"/reset/[\w-]+")).press("Set password", new=PASSWORD)
@@ -147,8 +148,8 @@ def test_password_link_needs_an_administrator_and_an_account_without_a_password(
 def test_removed_user_who_is_asked_again_returns_through_the_provider(acme, level):
     configure(assurance=level)
     join(acme)
-    (seat,) = db.fetch(members.list_active_seats, acme.id)
-    db.run(members.end_seat, acme.staff, seat_id=seat.id)
+    (seat,) = db.fetch(list_active_seats, acme.id)
+    db.run(end_seat, acme.staff, seat_id=seat.id)
     target = {"round_id": acme.round.id, "member_id": acme.id}
     db.run(request_signature, acme.staff, name="Jane Smith", email=JANE, **target)
     jane = acme.browse_as()

@@ -12,7 +12,7 @@ from portal.campaigns import service as campaigns
 from portal.core.errors import ValidationError
 from portal.letters.preflight.service import check_statement
 from portal.letters.record.schema import Consent, ScheduledWork
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import cancel_round
 from tests.sending.review_page import open_review, site  # noqa: F401 - a fixture
 from tests.sending.test_joint_issuers import set_addressee
 
@@ -27,7 +27,7 @@ def test_letter_cannot_become_a_statement_until_signing_is_cancelled(office_on_e
     view = office.send()
     with pytest.raises(ValidationError):
         set_addressee(office, {})
-    db.run(signoffs.cancel_round, office.staff, round_id=view.id, reason="It will be a statement.")
+    db.run(cancel_round, office.staff, round_id=view.id, reason="It will be a statement.")
     set_addressee(office, {})
     assert is_statement(office)
 

@@ -9,12 +9,19 @@ from portal import db
 from portal.core.assurance import Assurance
 from portal.core.permissions import Role
 from portal.drafting.imports.reader import import_text
-from portal.members import service as members
+from portal.members.invitations.answers import accept_invitation, decline_invitation, read_invitation
 from portal.members.invitations.contacts import invite_contacts
 from portal.members.invitations.overview import JoinState, get_join_statuses
+from portal.members.invitations.referrals import (
+    invite_referred_colleague,
+    list_invitations_needing_action,
+    redirect_invitation,
+)
+from portal.members.invitations.service import invite_person
+from portal.members.seats.service import list_active_seats
 from portal.members.setup.settings import change_assurance
 from portal.notifications.outbox import PERSONAL_LINK_KEY
-from portal.sending import service as sending
+from portal.sending.drafts import create_letter
 from portal.signoffs.emails import build_link_secret
 from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.recipients import list_letter_signers
@@ -45,12 +52,12 @@ def can_enrol(token):
 
 
 def enrol(token):
-    db.run(members.accept_invitation, proven_invitee(token), token=token, password=PASSWORD)
+    db.run(accept_invitation, proven_invitee(token), token=token, password=PASSWORD)
 
 
 def start_next_letter(office):
     imported, addressee = import_text(LETTER, markdown=True), {"names": {"en": "Treasury"}}
-    office.letter = db.run(sending.create_letter, office.staff, addressee=addressee, imported=imported)
+    office.letter = db.run(create_letter, office.staff, addressee=addressee, imported=imported)
 
 
 @pytest.mark.parametrize(
@@ -123,11 +130,11 @@ def test_switching_to_strict_revokes_invitations_without_an_account(app, office)
 
 @pytest.mark.variation
 def test_declined_invitation_needs_no_attention_after_a_new_one(office, vote):
-    db.run(members.decline_invitation, proven_invitee(find_token()), token=find_token(), reason="")
-    assert db.read(members.list_invitations_needing_action, office.staff)
+    db.run(decline_invitation, proven_invitee(find_token()), token=find_token(), reason="")
+    assert db.read(list_invitations_needing_action, office.staff)
     start_next_letter(office)
     office.send()
-    assert not db.read(members.list_invitations_needing_action, office.staff)
+    assert not db.read(list_invitations_needing_action, office.staff)
 
 
 @pytest.mark.parametrize("level", ["standard", "strict"])
@@ -143,7 +150,7 @@ def test_review_says_that_staff_declare_authority_only_at_strict(site, level):  
 def test_replaced_invitation_points_to_the_newer_email(app, office):
     configure(assurance="strict")
     db.run(
-        members.invite_person,
+        invite_person,
         office.staff,
         email=JANE,
         name="Jane Smith",
@@ -168,8 +175,8 @@ def test_link_offers_handing_over_only_at_standard(app, office, level):
 
 def refer_to_kai(office):
     token = find_token()
-    db.run(members.redirect_invitation, proven_invitee(token), token=token, name="Kai Sato", email=KAI)
-    return db.read(members.list_invitations_needing_action, office.staff)[0].id
+    db.run(redirect_invitation, proven_invitee(token), token=token, name="Kai Sato", email=KAI)
+    return db.read(list_invitations_needing_action, office.staff)[0].id
 
 
 @pytest.mark.variation
@@ -181,17 +188,17 @@ def test_referral_of_a_letter_leads_to_change_signer_which_settles_it(app, offic
         assert "/drafts/{letter_id}/signers/{member_id}".format(**target) in page
         assert "Invite suggested colleague" not in page
     db.run(request_signature, office.staff, name="Kai Sato", email=KAI, **target)
-    assert not db.read(members.list_invitations_needing_action, office.staff)
+    assert not db.read(list_invitations_needing_action, office.staff)
 
 
 @pytest.mark.variation
 def test_user_without_a_role_in_effect_is_not_emailed(office, vote):
-    db.run(members.invite_referred_colleague, office.staff, invitation_id=refer_to_kai(office))
+    db.run(invite_referred_colleague, office.staff, invitation_id=refer_to_kai(office))
     enrol(find_last(KAI, r"/invitation/([\w-]+)"))
     before, later = read_mail(KAI), vote.deadline + timedelta(days=3)
     db.run(extend_round, office.staff, round_id=vote.id, deadline=later, reason="Leave", shown=vote.deadline)
     assert read_mail(KAI) == before
-    assert not db.fetch(members.list_active_seats, office.members[ACME], *Role)
+    assert not db.fetch(list_active_seats, office.members[ACME], *Role)
 
 
 @pytest.mark.variation
@@ -218,12 +225,10 @@ def test_invitation_to_join_outlives_a_letter_unless_its_signer_is_replaced(app,
             letter_id=office.letter.id,
             member_id=member_id,
         )
-        assert db.read(members.read_invitation, anonymous_actor(), token=token).state == "revoked"
+        assert db.read(read_invitation, anonymous_actor(), token=token).state == "revoked"
     else:
-        db.run(members.accept_invitation, anonymous_actor(), token=token, name="Lee Park", password=PASSWORD)
-        assert [seat.email for seat in db.fetch(members.list_active_seats, member_id, Role.signatory)] == [
-            contact
-        ]
+        db.run(accept_invitation, anonymous_actor(), token=token, name="Lee Park", password=PASSWORD)
+        assert [seat.email for seat in db.fetch(list_active_seats, member_id, Role.signatory)] == [contact]
 
 
 @pytest.mark.variation

@@ -9,9 +9,10 @@ from portal import db
 from portal.drafting import working_copy
 from portal.drafting.imports.reader import import_text
 from portal.sending import service as sending
+from portal.sending.drafts import create_letter
 from portal.sending.signers import read_signer_table
-from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.closing import abandon_letter, close_due_rounds
 from tests.sending.link_visitor import JANE, Visitor, read_mail
 from tests.sending.secretary import NEW
 from tests.support.scenarios.office import LETTER
@@ -24,7 +25,7 @@ BOB, EVE = "bob@acme.example", "eve@acme.example"
 
 def circulate_new(office, email=JANE):
     values = {"addressee": {"names": {"en": "Port"}}, "imported": import_text(LETTER, markdown=True)}
-    letter = db.run(sending.create_letter, office.staff, **values)
+    letter = db.run(create_letter, office.staff, **values)
     signers = read_signer_table(f"Acme, Jo Smith, {email}").signers
     db.run(sending.circulate_letter, office.staff, letter_id=letter.id, signers=signers)
     return letter
@@ -61,14 +62,14 @@ def test_copy_keeps_salutation_and_reference_only_for_the_same_recipient(app, of
 def test_discarding_a_circulated_draft_emails_its_signer_once(office):
     letter = circulate_new(office)
     for _ in range(2):
-        db.run(signoffs.abandon_letter, office.staff, letter_id=letter.id)
+        db.run(abandon_letter, office.staff, letter_id=letter.id)
     _request, notice = read_mail(JANE)
     assert "Draft discarded: Harbour fees" in notice
     assert "Harbour Association has decided not to send" in notice
 
 
 def test_notice_of_failure_does_not_assume_an_answer(office):
-    signoffs.close_due_rounds(replace(office.staff, at=office.send().deadline))
+    close_due_rounds(replace(office.staff, at=office.send().deadline))
     assert "If your company answered" in " ".join(read_mail(JANE)[-1].split())
 
 

@@ -9,7 +9,8 @@ import time_machine
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.signoffs import service as signoffs
+from portal.signoffs.models import Visibility
+from portal.signoffs.rounds.closing import cancel_round, close_due_rounds
 from portal.signoffs.rounds.extension import restrict_visibility
 from tests.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
 from tests.sending.sent_rounds import list_rounds
@@ -37,7 +38,7 @@ def reopen_review(site):  # noqa: F811
 def test_resent_letter_keeps_its_terms(site, office, rule, omit_terms):  # noqa: F811
     deadline = (office.staff.at + timedelta(days=5)).strftime("%Y-%m-%dT%H:%M")
     press(site, open_review(site), 303, send="1", deadline=deadline, message="Thank you.", **TERMS, **rule)
-    counts_only = signoffs.Visibility.counts
+    counts_only = Visibility.counts
     db.run(restrict_visibility, office.staff, round_id=list_rounds(office)[0].id, visibility=counts_only)
     page = reopen_review(site)
     assert lxml.html.fromstring(page).xpath("//details[@open]/summary[.='Advanced']")
@@ -54,7 +55,7 @@ def test_status_offers_to_extend_or_end_after_a_missed_deadline(site, office):  
     with time_machine.travel(later):
         site.clients.clear()
         assert "Extend it or end signing" in site.get(office.staff, "/")
-        signoffs.close_due_rounds(system_actor(later))
+        close_due_rounds(system_actor(later))
         assert "The deadline passed without a quorum" in site.get(office.staff, status)
         assert site.client(office.staff).get(f"/drafts/{office.letter.id}/review").location == status
         assert f'value="{later + timedelta(days=7):%Y-%m-%d}T' in site.get(office.staff, f"{status}/deadline")
@@ -93,8 +94,8 @@ def test_deadline_that_is_too_close_is_replaced_with_a_notice(site, office):  # 
 
 
 def test_review_defaults_to_terms_of_previous_round(site, office):  # noqa: F811
-    view = office.send(rule="unanimity", visibility=signoffs.Visibility.counts)
-    db.run(signoffs.cancel_round, office.staff, round_id=view.id, reason="Too early.")
+    view = office.send(rule="unanimity", visibility=Visibility.counts)
+    db.run(cancel_round, office.staff, round_id=view.id, reason="Too early.")
     fields = read_review_form(site.get(office.staff, f"/drafts/{office.letter.id}/review"))
     assert (fields["threshold"], fields["visibility"]) == (["unanimity"], ["counts"])
 

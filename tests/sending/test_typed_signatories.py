@@ -8,8 +8,8 @@ import sqlalchemy as sa
 from portal import db
 from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
-from portal.campaigns import service as campaigns
 from portal.campaigns.models import Participation
+from portal.campaigns.participation import invite_members
 from portal.drafting import working_copy
 from portal.letters.preflight import service as preflight
 from tests.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
@@ -25,7 +25,7 @@ def type_signatories(office):
 def invite_and_publish(office):
     staff, letter = office.staff, office.letter
     arguments = {"campaign_id": letter.campaign_id, "member_ids": [office.members["Acme, Inc."]]}
-    db.run(campaigns.invite_members, staff, **arguments)
+    db.run(invite_members, staff, **arguments)
     copy = db.read(working_copy.get_working_copy, staff, letter_id=letter.id)["en"]
     return db.run(
         working_copy.publish_revision, staff, letter_id=letter.id, versions={"en": copy.version}, note=""

@@ -6,7 +6,7 @@ import pytest
 
 from portal import db
 from portal.campaigns.declines import is_hidden_from
-from portal.campaigns.service import ensure_joined
+from portal.campaigns.participation import ensure_joined
 from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
@@ -17,12 +17,14 @@ from portal.members.people.appointments import dismiss_signer
 from portal.members.registry.membership import set_has_left
 from portal.rehearsal import scenario
 from portal.sending import service as sending
-from portal.signoffs import service as signoffs
+from portal.sending.signers import Signer
+from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.requests import dispatch
 from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.requests.service import request_signature
 from portal.signoffs.requests.stage import get_stage
 from portal.signoffs.requests.tokens import create_links
+from portal.signoffs.rounds.closing import cancel_round, close_round
 from tests.conftest import make_actor
 from tests.sending.link_visitor import Visitor
 from tests.support.scenarios.sign_on_desk import Desk
@@ -59,9 +61,9 @@ def resend_without_acme(letter):
 def sign_and_issue(letter, view, address):
     signer = Visitor(letter.app, address)
     signer.press("Approve and sign", title="Counsel", naming="public").enter_code("Confirm and sign")
-    db.run(signoffs.close_round, letter.staff, round_id=view.id)
+    db.run(close_round, letter.staff, round_id=view.id)
     digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
-    db.run(signoffs.countersign_letter, letter.staff, round_id=view.id, **digests)
+    db.run(countersign_letter, letter.staff, round_id=view.id, **digests)
     scenario.seal_letter(letter.staff, view.letter_id, letter.app.extensions["rensho-house"])
 
 
@@ -82,7 +84,7 @@ def test_link_to_the_draft_leads_to_the_supplement_that_the_company_was_added_to
         assert "no longer open for comments" not in jane.open(jane.link).text
         assert "Your company’s answer: Signed" in jane.start_session().text
     else:
-        db.run(signoffs.cancel_round, letter.staff, round_id=view.id, reason="Too late.")
+        db.run(cancel_round, letter.staff, round_id=view.id, reason="Too late.")
         jane.open(jane.link).press("Related letters").enter_code()
         assert "Supplement to" in jane.text
 
@@ -185,7 +187,7 @@ def test_dropped_company_can_be_added_again(letter, is_new_round):
         assert not letter.open_signers()[1][ACME].checked
         letter.send(letter.save_signers({ACME: True}))
     else:
-        signer = sending.Signer(ACME, "Jane Smith", "jane@acme.example")
+        signer = Signer(ACME, "Jane Smith", "jane@acme.example")
         db.run(sending.add_signer, letter.staff, round_id=letter.round.id, signer=signer)
     assert letter.acme in letter.roll
     assert not db.fetch(drafting.load_letter, letter.letter_id).dropped

@@ -7,11 +7,12 @@ import pytest
 
 from portal import db
 from portal.api.v1 import members as api
-from portal.members import service as members
 from portal.members.people.colleagues import get_person_entry_id, list_colleagues
 from portal.members.people.signers import find_company_signer
+from portal.members.registry.service import edit_member, load_member
 from portal.people.listing import list_people
-from portal.sending import service as sending
+from portal.sending.drafts import list_signers, save_signers
+from portal.sending.signers import Signer
 from portal.signoffs.requests import service as requests
 from tests.sending.link_visitor import Visitor, find_last, letter, read_mail, revise
 from tests.sending.review_page import click
@@ -52,13 +53,13 @@ class Staff:
         self.submit(f"{self.draft}/signers/{self.acme}", name=email[:2], email=email, **fields)
 
     def put_contact(self, email, name):
-        member = db.fetch(members.load_member, self.acme)
+        member = db.fetch(load_member, self.acme)
         row = api.MemberEntry(names=member.names, contact_email=email, contact_name=name).row()
-        db.run(members.edit_member, self.office.staff, member_id=self.acme, row=row, shown=member.digest)
+        db.run(edit_member, self.office.staff, member_id=self.acme, row=row, shown=member.digest)
 
     def plan(self, name="Ida Voss", email=IDA):
-        signers = [sending.Signer("Acme, Inc.", name, email)]
-        db.run(sending.save_signers, self.office.staff, letter_id=self.office.letter.id, signers=signers)
+        signers = [Signer("Acme, Inc.", name, email)]
+        db.run(save_signers, self.office.staff, letter_id=self.office.letter.id, signers=signers)
         return self
 
     def send(self, **fields):
@@ -66,7 +67,7 @@ class Staff:
 
     @property
     def planned(self):
-        signers = db.read(sending.list_signers, self.office.staff, letter_id=self.office.letter.id)
+        signers = db.read(list_signers, self.office.staff, letter_id=self.office.letter.id)
         return next(signer.email for signer in signers if signer.company == "Acme, Inc.")
 
     @property
@@ -164,7 +165,7 @@ def test_replaced_colleague_is_not_copied_on_a_revision(staff):
     staff.edit("new", CY, email=CY)
     staff.plan("Cy Law", CY).send()
     staff.change_signer(BO)
-    revise(staff.office, lines=[sending.Signer("Acme, Inc.", "bo", BO)], copy_colleagues=True)
+    revise(staff.office, lines=[Signer("Acme, Inc.", "bo", BO)], copy_colleagues=True)
     people = db.read(list_people, staff.office.staff, member_id=staff.acme)
     assert [entry.person.email for entry in people if entry.cases] == [BO]
 

@@ -9,7 +9,7 @@ from portal.core.actor import system_actor
 from portal.notifications import mailer, outbox
 from portal.notifications.delivery import can_deliver, deliver_due
 from portal.ops.settings import store
-from portal.sending import service as sending
+from portal.sending.review import check_review
 from portal.signoffs.rounds.terms import RoundTerms
 from tests.identity.pages import small_app
 from tests.sending.test_mail_outage import relay
@@ -72,7 +72,7 @@ def test_review_warns_when_requests_would_wait(app, office):
     def get_warnings():
         terms = RoundTerms(office.staff.at + timedelta(days=7))
         arguments = {"review": office.review(), "rule": "1", "terms": terms, "mail": mailer.refresh_mailer()}
-        return str([str(check) for check in db.read(sending.check_review, office.staff, **arguments)])
+        return str([str(check) for check in db.read(check_review, office.staff, **arguments)])
 
     assert "stay queued" in get_warnings()
     enter_server(app, 25, RENSHO_MAIL_DAILY_LIMIT="1")

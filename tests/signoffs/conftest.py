@@ -6,8 +6,16 @@ list that a test stores in the database.
 
 import pytest
 
-from portal.works import service as works
+from portal.works.dto import SubmissionView
+from portal.works.submissions import latest
+from portal.works.submissions.latest import (
+    get_latest_submission,
+    get_latest_submissions,
+    get_latest_submissions_for,
+)
+from portal.works.submissions.summary import has_changed_since
 from tests.signoffs.scenario import build_scenario
+from tests.support.stubs import replace_function
 
 
 @pytest.fixture
@@ -16,19 +24,25 @@ def make_scenario(monkeypatch, assurance):
 
     def make(count=3, **kw):
         scenario = build_scenario(count, assurance=assurance, **kw)
-        monkeypatch.setattr(
-            works,
-            "get_latest_submission",
-            lambda _session, _campaign, member_id: scenario.submissions.get(member_id),
-        )
 
-        def get_latest(session, campaign_id, member_ids=None):
+        def get_latest(_session, _campaign_id, member_id):
+            return scenario.submissions.get(member_id)
+
+        def list_latest(session, campaign_id, member_ids=None):
             ids = scenario.submissions if member_ids is None else member_ids
-            latest = {id_: works.get_latest_submission(session, campaign_id, id_) for id_ in ids}
-            return {id_: submission for id_, submission in latest.items() if submission}
+            found = {id_: latest.get_latest_submission(session, campaign_id, id_) for id_ in ids}
+            return {id_: submission for id_, submission in found.items() if submission}
 
-        monkeypatch.setattr(works, "get_latest_submissions", get_latest)
-        monkeypatch.setattr(works, "get_latest_submissions_for", get_latest)
+        def has_changed(session, submission, at):
+            return isinstance(submission, SubmissionView) and has_changed_since(session, submission, at)
+
+        for query, stub in (
+            (get_latest_submission, get_latest),
+            (get_latest_submissions, list_latest),
+            (get_latest_submissions_for, list_latest),
+            (has_changed_since, has_changed),
+        ):
+            replace_function(monkeypatch, query, stub, outside="portal.works.")
         return scenario
 
     return make

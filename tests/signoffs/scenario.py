@@ -19,6 +19,7 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation, invite_members
 from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.ids import new_id
@@ -28,14 +29,22 @@ from portal.drafting import working_copy
 from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.wizard import examples
 from portal.evidence import service as evidence
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person, get_people
 from portal.members.invitations.signers import Invitee
+from portal.members.registry.service import create_member, set_association
+from portal.members.registry.validation import MemberRow
+from portal.members.seats.service import add_seat
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.service import submit_signoff, withdraw_signoff
 from portal.signoffs.consents import Naming
+from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests.service import request_signatures
+from portal.signoffs.rounds import opening
+from portal.signoffs.rounds.closing import close_round
+from portal.signoffs.rounds.freezing import freeze_for_issue
+from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.sign_on import supporters
 from tests.conftest import make_actor
 from tests.support.db_snapshots import fill_or_restore
@@ -77,7 +86,7 @@ class SignoffScenario:
 
         def open_round(session, act):
             terms = {"deadline": DEADLINE, "notify": not requests, **kw}
-            view = signoffs.open_round(session, act, letter_id=self.letter_id, rule=rule, **terms)
+            view = opening.open_round(session, act, letter_id=self.letter_id, rule=rule, **terms)
             if requests:
                 request_signatures(session, act, round_id=view.id, invitees=self._list_signers(session, view))
             return view
@@ -86,9 +95,9 @@ class SignoffScenario:
         return self.round
 
     def _list_signers(self, session, view):
-        roll = {line.member_id for line in signoffs.get_roll(session, view.id)}
+        roll = {line.member_id for line in get_roll(session, view.id)}
         person_ids = {key: act.person_id for key, act in self.signatories.items() if key in roll}
-        people = identity.get_people(session, person_ids.values())
+        people = get_people(session, person_ids.values())
         return [
             Invitee(key, people[id_].name, people[id_].email, "en", "") for key, id_ in person_ids.items()
         ]
@@ -108,7 +117,7 @@ class SignoffScenario:
     def sign(self, member, decision="approve", *, key=None, at=None, shown=None, consents=None, **kw):
         member_id = self.member_ids[member] if isinstance(member, int) else member
         return db.run(
-            signoffs.submit_signoff,
+            submit_signoff,
             self.at(self.signatories[member_id], at),
             round_id=self.round.id,
             decision=decision,
@@ -120,7 +129,7 @@ class SignoffScenario:
 
     def withdraw(self, member, *, key=None, at=None):
         act = self.at(self.signatories[self.member_ids[member]], at)
-        return db.run(signoffs.withdraw_signoff, act, round_id=self.round.id, key=key or new_id())
+        return db.run(withdraw_signoff, act, round_id=self.round.id, key=key or new_id())
 
     def support(self, *organisations, **details):
         """Accept a sign-on answer from each organisation, and return the results."""
@@ -132,12 +141,12 @@ class SignoffScenario:
         """Sign for the members with these indexes (default: all), then close the round as carried."""
         for member in who or range(len(self.member_ids)):
             self.sign(member)
-        self.round = db.run(signoffs.close_round, self.staff, round_id=self.round.id, **closing)
+        self.round = db.run(close_round, self.staff, round_id=self.round.id, **closing)
         return self.round
 
     def countersign(self, officer=0):
         return db.run(
-            signoffs.countersign_letter,
+            countersign_letter,
             self.officers[officer],
             round_id=self.round.id,
             revision_digest=self.round.revision_digest,
@@ -146,7 +155,7 @@ class SignoffScenario:
 
     def freeze(self):
         """Freeze the carried round for issue, and return its snapshot."""
-        return db.run(signoffs.freeze_for_issue, self.staff, letter_id=self.letter_id)
+        return db.run(freeze_for_issue, self.staff, letter_id=self.letter_id)
 
     def publish(self, note="A change.", change=None):
         copy = db.read(working_copy.get_working_copy, self.staff, letter_id=self.letter_id)
@@ -224,12 +233,12 @@ def _build_scenario(count, officers, at, assurance):
     system = system_actor(at)
 
     def person(session, act, name):
-        return identity.create_person(
+        return create_person(
             session, act, email=f"{new_alphabetic_id()}@example.example", name=name, language="en"
         )
 
     def make(session, act):
-        members.set_association(
+        set_association(
             session,
             act,
             names={"en": "Fictional Content Association", "ja": "一般社団法人架空コンテンツ協会"},
@@ -239,20 +248,18 @@ def _build_scenario(count, officers, at, assurance):
             settings={"assurance": assurance},
         )
         staff = person(session, act, "事務 局子")
-        members.add_seat(session, act, person_id=staff.id, member_id=None, roles=STAFF)
+        add_seat(session, act, person_id=staff.id, member_id=None, roles=STAFF)
         officer_actors = []
         for n in range(officers):
             officer = person(session, act, f"Officer {n}")
             title = {"en": "President", "ja": "代表理事"}
-            members.add_seat(
-                session, act, person_id=officer.id, member_id=None, roles=[Role.officer], title=title
-            )
+            add_seat(session, act, person_id=officer.id, member_id=None, roles=[Role.officer], title=title)
             officer_actors.append(
                 make_actor(Role.officer, person_id=officer.id, at=at, person_name=officer.name)
             )
         ids, signatories = [], {}
         for n in range(count):
-            row = members.MemberRow(
+            row = MemberRow(
                 names={"en": f"Company {n}, Inc.", "ja": f"株式会社第{n}社"},
                 reading=f"ダイ{'アイウエオカキクケコ'[n % 10]}",
                 category=CATEGORIES[n % 3],
@@ -260,9 +267,9 @@ def _build_scenario(count, officers, at, assurance):
                 weight=n % 3 + 1,
                 contact_email=f"legal{n}@example.example",
             )
-            member = members.create_member(session, act, row=row)
+            member = create_member(session, act, row=row)
             signatory = person(session, act, f"Signatory {n}")
-            members.add_seat(
+            add_seat(
                 session,
                 act,
                 person_id=signatory.id,
@@ -282,7 +289,7 @@ def _build_scenario(count, officers, at, assurance):
     scenario.campaign_id, scenario.letter_id = db.run(create_test_campaign, staff, member_ids=ids)
     for member_id in ids:
         db.run(
-            campaigns.answer_invitation,
+            answer_invitation,
             system,
             campaign_id=scenario.campaign_id,
             member_id=member_id,
@@ -302,7 +309,7 @@ def create_test_campaign(session, act, *, member_ids, brief=None):
         addressee={"names": {"en": "Example Motion Labs, Inc.", "ja": "Example Motion Labs, Inc."}},
         summary={"en": "A case.", "ja": "ある案件。"},
     )
-    campaigns.invite_members(session, act, campaign_id=campaign.id, member_ids=member_ids)
+    invite_members(session, act, campaign_id=campaign.id, member_ids=member_ids)
     brief = brief or brief_from_toml(EXAMPLE.encode())
     for exhibit in brief.exhibits:
         evidence.add_exhibit(

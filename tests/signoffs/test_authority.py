@@ -11,8 +11,17 @@ from portal import db
 from portal.core.actor import StepUpProof, system_actor
 from portal.core.errors import Forbidden, PortalError
 from portal.core.permissions import Role
-from portal.members import service as members
+from portal.members.seats.authority import (
+    EvidenceUpload,
+    claim_authority,
+    get_claim,
+    verify_authority,
+    withdraw_authority,
+)
+from portal.members.seats.service import end_seat, list_active_seats
 from portal.signoffs import service as signoffs
+from portal.signoffs.dto import ReceiptView
+from portal.signoffs.tally import current_signoffs, get_tally
 from tests.conftest import make_actor
 from tests.members.conftest import PDF as DOCUMENT
 from tests.members.conftest import STORE, make_basis
@@ -29,34 +38,32 @@ def voting(scenario):
 
 def get_signatory_seat(scenario, member=0):
     (seat,) = db.read(
-        lambda s, _a: members.list_active_seats(s, scenario.member_ids[member], Role.signatory),
+        lambda s, _a: list_active_seats(s, scenario.member_ids[member], Role.signatory),
         scenario.staff,
     )
     return seat
 
 
 def get_current_claim(scenario, member=0):
-    return db.read(
-        members.get_claim, scenario.staff, claim_id=get_signatory_seat(scenario, member).standing.id
-    )
+    return db.read(get_claim, scenario.staff, claim_id=get_signatory_seat(scenario, member).standing.id)
 
 
 def withdraw(scenario, claim):
-    return db.run(members.withdraw_authority, scenario.staff, claim_id=claim.id, reason="Revoked.")
+    return db.run(withdraw_authority, scenario.staff, claim_id=claim.id, reason="Revoked.")
 
 
 def renew_authority(scenario, manager, **more):
     """Have a manager of member 0 claim an authority with a document, and have staff verify it."""
     seat = get_signatory_seat(scenario)
     claim = db.run(
-        members.claim_authority,
+        claim_authority,
         manager,
         seat_id=seat.id,
         basis=make_basis(**more),
         files=STORE,
-        uploads=[members.EvidenceUpload("poa.pdf", DOCUMENT)],
+        uploads=[EvidenceUpload("poa.pdf", DOCUMENT)],
     )
-    return db.run(members.verify_authority, scenario.staff, claim_id=claim.id, shown=claim.digest)
+    return db.run(verify_authority, scenario.staff, claim_id=claim.id, shown=claim.digest)
 
 
 def make_manager(scenario):
@@ -64,11 +71,9 @@ def make_manager(scenario):
 
 
 def _create_person():
-    from portal.identity import service as identity
+    from portal.identity.people.service import create_person
 
-    return db.run(
-        identity.create_person, system_actor(AT), email="boss@example.example", name="Boss", language="en"
-    )
+    return db.run(create_person, system_actor(AT), email="boss@example.example", name="Boss", language="en")
 
 
 @pytest.mark.variation
@@ -94,14 +99,14 @@ def test_signoff_still_counts_after_authority_is_withdrawn_and_seat_ends(voting)
     receipt = voting.sign(0)
     before = receipt.document
     withdraw(voting, get_current_claim(voting))
-    db.run(members.end_seat, voting.staff, seat_id=_seat_id(voting))
+    db.run(end_seat, voting.staff, seat_id=_seat_id(voting))
     reloaded = db.read(signoffs.get_receipt, voting.staff, signoff_id=receipt.signoff.id)
     assert reloaded.document == before
     assert reloaded.document["act"]["evidence"]["person"]["name"] == "Signatory 0"
     assert reloaded.document["act"]["evidence"]["authority_record"]["verified_by"] == ""
-    current = db.read(lambda s, act: signoffs.current_signoffs(s, voting.round.id, act.at), voting.staff)
+    current = db.read(lambda s, act: current_signoffs(s, voting.round.id, act.at), voting.staff)
     assert current[voting.member_ids[0]].approves
-    assert db.read(lambda s, act: signoffs.get_tally(s, voting.round.id, act.at), voting.staff).approved == 1
+    assert db.read(lambda s, act: get_tally(s, voting.round.id, act.at), voting.staff).approved == 1
 
 
 def _seat_id(scenario):
@@ -133,10 +138,10 @@ def test_expired_authority_cannot_sign(voting):
 @pytest.mark.variation
 @STRICT
 def test_signatory_cannot_sign_after_changing_verified_name(voting):
-    from portal.identity import service as identity
+    from portal.identity.people.service import edit_account
 
     signatory = voting.signatories[voting.member_ids[0]]
-    db.run(identity.edit_account, signatory, name="Impostor", language="en")
+    db.run(edit_account, signatory, name="Impostor", language="en")
     with pytest.raises(Forbidden):
         voting.sign(0)
 
@@ -144,8 +149,8 @@ def test_signatory_cannot_sign_after_changing_verified_name(voting):
 @BOTH_LEVELS
 def test_officer_without_authority_cannot_countersign(voting):
     voting.carry(0, 1)
-    (seat, _) = db.read(lambda s, _a: members.list_active_seats(s, None, Role.officer), voting.staff)
-    claim = db.read(members.get_claim, voting.staff, claim_id=seat.standing.id)
+    (seat, _) = db.read(lambda s, _a: list_active_seats(s, None, Role.officer), voting.staff)
+    claim = db.read(get_claim, voting.staff, claim_id=seat.standing.id)
     withdraw(voting, claim)
     with pytest.raises(Forbidden):
         voting.countersign(0)
@@ -171,7 +176,7 @@ def test_no_concurrent_signoff_is_logged_after_authority_withdrawal(voting):
         lambda: withdraw(voting, claim),
         *(lambda n=n: voting.sign(0, key=f"another-form-{n}") for n in range(4)),
     )
-    receipts = [result for result in results if isinstance(result, signoffs.ReceiptView)]
+    receipts = [result for result in results if isinstance(result, ReceiptView)]
     assert all(isinstance(result, Forbidden) for result in results if isinstance(result, PortalError))
     with db.get_database().readers() as session:
         kinds = list(session.scalars(sa.text("SELECT kind FROM log_entry ORDER BY position")))

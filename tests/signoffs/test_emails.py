@@ -9,11 +9,14 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import ValidationError
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
-from portal.notifications import delivery, mailer
+from portal.identity.people.service import create_person
+from portal.members.seats.service import add_seat
+from portal.notifications import mailer
+from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
-from portal.signoffs import service as signoffs
+from portal.signoffs.answers.reservations import answer_reservation
+from portal.signoffs.countersigning.service import return_letter_to_drafting
+from portal.signoffs.rounds.closing import cancel_round, close_due_rounds
 from tests.signoffs.scenario import DEADLINE
 from tests.support.scenarios.corrections import amend, submit_objection
 
@@ -26,10 +29,8 @@ TEMPLATES = {
 
 
 def add_administrator(session, act):
-    person = identity.create_person(
-        session, act, email="admin@association.example", name="Ren Oda", language="en"
-    )
-    members.add_seat(session, act, person_id=person.id, member_id=None, roles=[Role.administrator])
+    person = create_person(session, act, email="admin@association.example", name="Ren Oda", language="en")
+    add_seat(session, act, person_id=person.id, member_id=None, roles=[Role.administrator])
 
 
 def trigger_all_emails(scenario):
@@ -41,7 +42,7 @@ def trigger_all_emails(scenario):
     scenario.sign(1, "decline", reason="No.")
     scenario.sign(1, "abstain")
     db.run(
-        signoffs.answer_reservation,
+        answer_reservation,
         scenario.staff,
         reservation_id=receipt.signoff.reservation.id,
         answer="It is soft.",
@@ -54,15 +55,13 @@ def trigger_all_emails(scenario):
     scenario.countersign()
     scenario.withdraw(0)
     scenario.open("1/3")
-    db.run(
-        signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="A <mistake>\nin two lines."
-    )
+    db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="A <mistake>\nin two lines.")
     scenario.open("unanimity", requests=False)
-    signoffs.close_due_rounds(scenario.at(scenario.staff, DEADLINE))
+    close_due_rounds(scenario.at(scenario.staff, DEADLINE))
     scenario.open("1/3")
     scenario.carry(0)
     db.run(
-        signoffs.return_letter_to_drafting,
+        return_letter_to_drafting,
         scenario.officers[0],
         round_id=scenario.round.id,
         reason="A wrong name.",
@@ -85,7 +84,7 @@ def test_signoff_emails_render_in_both_languages(scenario):
     assert {template.removeprefix("signoffs/") for template, _ in emails} == TEMPLATES
     for template, context in emails:
         for language in ("en", "ja"):
-            subject, text = delivery.render_email(template, language, context, MAIL)
+            subject, text = render_email(template, language, context, MAIL)
             assert "Fable Video 2" in subject
             assert "%(" not in subject + text
             assert "\n\n\n" not in text.replace("\r", ""), text
@@ -97,7 +96,7 @@ def test_signoff_emails_render_in_both_languages(scenario):
 def test_signoff_emails_name_no_other_member(scenario):
     trigger_all_emails(scenario)
     for template, context in list_signoff_emails():
-        _, text = delivery.render_email(template, "ja", context, MAIL)
+        _, text = render_email(template, "ja", context, MAIL)
         named = [n for n in range(3) if f"株式会社第{n}社" in text]
         assert len(named) <= 1
         if "member" not in context:
@@ -127,7 +126,7 @@ def test_whole_roll_is_emailed_when_carried_letter_returns_to_drafting(scenario,
     scenario.carry(0, 1)
     if by == "officer":
         db.run(
-            signoffs.return_letter_to_drafting,
+            return_letter_to_drafting,
             scenario.officers[0],
             round_id=scenario.round.id,
             reason="Company 0 is in trouble.",
@@ -139,6 +138,6 @@ def test_whole_roll_is_emailed_when_carried_letter_returns_to_drafting(scenario,
         query = sa.select(table.c.context).where(table.c.template == "signoffs/sent_back")
         contexts = session.scalars(query).all()
     assert {context["member"]["en"] for context in contexts} == {f"Company {n}, Inc." for n in range(3)}
-    _, text = delivery.render_email("signoffs/sent_back", "en", contexts[2], MAIL)
+    _, text = render_email("signoffs/sent_back", "en", contexts[2], MAIL)
     assert expected in " ".join(text.split())
     assert "in trouble" not in str(contexts) + text

@@ -31,14 +31,16 @@ from portal.drafting.discussion import decisions, proposals
 from portal.drafting.discussion.comments import moderate_comment
 from portal.drafting.docx.importer import import_word_edits
 from portal.drafting.visibility import Audience, SharingMode
-from portal.members import service as members
 from portal.members.models import Member
+from portal.members.seats import service as seats
+from portal.members.seats.service import list_active_seats
 from portal.sending.service import circulate_letter
-from portal.signoffs import service as signoffs
 from portal.signoffs.answers import company_names, later_naming, participation, preparation, reservations
 from portal.signoffs.answers.confirmation import check_link_answer
+from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.corrections import objections
 from portal.signoffs.countersigning import signatures
+from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline import typed_works
 from portal.signoffs.offline.late_timing import require_latest_in_case
@@ -50,7 +52,8 @@ from portal.signoffs.rounds import closing
 from portal.signoffs.sign_on import supporters
 from portal.signoffs.sign_on.names import propose_name
 from portal.signoffs.voiding import service as voiding
-from portal.works.service import WorkRow, return_submission
+from portal.works.fields.work import WorkRow
+from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import get_submission_scope
 from tests.application.small_app import client_of
 from tests.signoffs.scenario import (
@@ -84,10 +87,10 @@ def get_signer(scenario, index):
 def end_seat(act):
     (seat,) = (
         seat
-        for seat in db.fetch(members.list_active_seats, act.member_id, *act.roles)
+        for seat in db.fetch(list_active_seats, act.member_id, *act.roles)
         if seat.person_id == act.person_id
     )
-    db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
+    db.run(seats.end_seat, system_actor(AT), seat_id=seat.id)
 
 
 def record_typed_works(scenario, shown):
@@ -111,7 +114,7 @@ def test_signer_whose_seat_ended_cannot_act_for_the_company(scenario):
     calls = {
         "lift a reservation": in_round(
             scenario,
-            signoffs.lift_reservation,
+            reservations.lift_reservation,
             signer,
             reservation_id=reservation.id,
             shown=reservation.digest,
@@ -143,7 +146,7 @@ def test_staff_whose_seat_ended_cannot_confirm_void_or_act_as_officer(scenario):
         "void": in_round(
             scenario, voiding.void_approval, second, signoff_id=approval.id, reason="A mistake."
         ),
-        "return": in_round(scenario, signoffs.return_letter_to_drafting, officer, reason="Too harsh."),
+        "return": in_round(scenario, return_letter_to_drafting, officer, reason="Too harsh."),
         "set a signature": partial(db.run, signatures.set_typed_signature, officer, name="Officer"),
     }
     assert find_unrefused(calls, Forbidden, "no longer have permission") == {}
@@ -164,7 +167,7 @@ def test_cancelled_round_takes_no_kind_of_answer(scenario):
     member_id, staff = scenario.member_ids[0], scenario.staff
     second, colleague = add_user("Second"), add_user("Colleague", member_id, (Role.contributor,))
     answer, shown = record_answer(scenario, 1), scenario.shown(member_id)
-    db.run(signoffs.cancel_round, staff, round_id=scenario.round.id, reason="Settled.")
+    db.run(closing.cancel_round, staff, round_id=scenario.round.id, reason="Settled.")
     calls = {
         "sign": partial(scenario.sign, 0),
         "take part": in_round(scenario, participation.take_part, colleague),
@@ -179,7 +182,7 @@ def test_cancelled_round_takes_no_kind_of_answer(scenario):
 def test_cancelled_round_takes_no_members_answer_from_the_sign_on_link(scenario):
     scenario.open()
     answer = make_answer("Company 0, Inc.", get_current_digests(scenario.round, None))
-    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Settled.")
+    db.run(closing.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Settled.")
     accept = in_round(scenario, supporters.accept_as_member, scenario.staff, member_id=scenario.member_ids[0])
     with pytest.raises(Conflict, match=str(CLOSED_MESSAGE)):
         accept(answer=answer)
@@ -273,7 +276,7 @@ def test_link_refuses_a_stale_or_late_answer_before_a_code_is_sent(scenario):
 
     with pytest.raises(StaleDataError):
         check(replace(shown, frame=OTHER_DIGEST))
-    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Settled.")
+    db.run(closing.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Settled.")
     with pytest.raises(Conflict, match=str(CLOSED_MESSAGE)):
         check(shown)
 
@@ -282,7 +285,7 @@ def test_signing_needs_the_signers_role_and_a_step_up_for_what_was_shown(scenari
     scenario.open()
     signer, shown = get_signer(scenario, 0), scenario.shown(scenario.member_ids[0])
     answer = {"decision": "approve", "shown": shown, "key": new_id(), "consents": CONSENTS}
-    sign = partial(db.run, signoffs.submit_signoff, round_id=scenario.round.id, **answer)
+    sign = partial(db.run, submit_signoff, round_id=scenario.round.id, **answer)
     for proof in (None, StepUpProof(Permission.signoff_place, "", AT)):
         with pytest.raises(StepUpRequiredError):
             sign(replace(signer, proof=proof))
@@ -297,7 +300,7 @@ def test_company_cannot_lift_or_read_another_companys_answer(scenario):
     calls = {
         "lift a reservation": in_round(
             scenario,
-            signoffs.lift_reservation,
+            reservations.lift_reservation,
             other,
             reservation_id=reservation.id,
             shown=reservation.digest,

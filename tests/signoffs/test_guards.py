@@ -7,10 +7,13 @@ import pytest
 from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError
 from portal.core.ids import new_id
-from portal.signoffs import service as signoffs
+from portal.signoffs.answers.service import withdraw_signoff
+from portal.signoffs.countersigning.service import countersign_letter, return_letter_to_drafting
+from portal.signoffs.models import Visibility
 from portal.signoffs.offline import service as offline
 from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.rounds import closing, reminders
+from portal.signoffs.rounds.extension import restrict_visibility
 from portal.signoffs.sign_on import supporters
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import STRICT, make_answer
@@ -27,10 +30,10 @@ def test_withdrawal_and_objection_need_the_current_page_and_a_running_round(scen
     amend(scenario)
     signer = scenario.signatories[scenario.member_ids[0]]
     with pytest.raises(StaleDataError):
-        db.run(signoffs.withdraw_signoff, signer, round_id=round_id, key=new_id(), shown="final")
+        db.run(withdraw_signoff, signer, round_id=round_id, key=new_id(), shown="final")
     with pytest.raises(StaleDataError):
         submit_objection(scenario, 0, shown=OUTDATED)
-    db.run(signoffs.cancel_round, scenario.staff, round_id=round_id, reason="A new fact.")
+    db.run(closing.cancel_round, scenario.staff, round_id=round_id, reason="A new fact.")
     with pytest.raises(Conflict, match="nothing to withdraw"):
         scenario.withdraw(0)
     with pytest.raises(Conflict, match="Signing has ended"):
@@ -46,13 +49,13 @@ def test_staff_cannot_lapse_a_running_round_or_send_its_scheduled_reminders(scen
 
 
 def test_names_cannot_be_shown_once_signing_has_opened_without_them(scenario):
-    round_id = scenario.open(visibility=signoffs.Visibility.counts).id
+    round_id = scenario.open(visibility=Visibility.counts).id
     with pytest.raises(Conflict):
         db.run(
-            signoffs.restrict_visibility,
+            restrict_visibility,
             scenario.staff,
             round_id=round_id,
-            visibility=signoffs.Visibility.names,
+            visibility=Visibility.names,
         )
 
 
@@ -61,12 +64,12 @@ def test_officer_must_see_changes_and_cannot_send_back_a_countersigned_letter(sc
     view, officer = scenario.carry(0, 1), scenario.officers[0]
     shown = {"round_id": view.id, "revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
     with pytest.raises(StaleDataError):
-        db.run(signoffs.countersign_letter, officer, **shown, changes_digest=OUTDATED)
+        db.run(countersign_letter, officer, **shown, changes_digest=OUTDATED)
     with pytest.raises(StaleDataError):
-        db.run(signoffs.countersign_letter, officer, **shown, include_lists=[new_id()])
+        db.run(countersign_letter, officer, **shown, include_lists=[new_id()])
     scenario.countersign()
     with pytest.raises(Conflict, match="Countersigning has ended"):
-        db.run(signoffs.return_letter_to_drafting, officer, round_id=view.id, reason="No.")
+        db.run(return_letter_to_drafting, officer, round_id=view.id, reason="No.")
 
 
 def test_superseded_letter_cannot_be_countersigned(scenario):

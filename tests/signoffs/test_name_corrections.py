@@ -10,16 +10,17 @@ from portal.campaigns.models import Campaign
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Forbidden, StaleDataError
 from portal.core.permissions import Role
-from portal.members import service as members
 from portal.members.invitations.joining import decide_proposed_names
 from portal.members.models import Member
-from portal.signoffs import service as signoffs
+from portal.members.seats.authority import list_pending_claims, verify_authority
 from portal.signoffs.answers.company_names import confirm_name, list_confirmations, prepare_name
+from portal.signoffs.answers.preparation import get_latest_prepared_answer
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.receipts.labels import describe_name_confirmation
 from portal.signoffs.requests.service import request_signature
 from portal.signoffs.rounds.freezing import preview_issuance
+from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.roll import digest_roll
 from tests.faults.clients import hidden_fields
 from tests.sending.review_page import click
@@ -106,7 +107,7 @@ def test_only_the_renamed_company_confirms_and_its_evidence_is_unchanged(scenari
     assert get_printed_name(scenario) == NEW
     assert receipt.digest in {signoff.digest for signoff in preview(scenario).signoffs}
     assert verify_receipt(receipt.document)
-    assert digest_roll(db.fetch(signoffs.get_roll, view.id)) == view.roll_digest
+    assert digest_roll(db.fetch(get_roll, view.id)) == view.roll_digest
 
 
 @pytest.mark.variation
@@ -235,8 +236,8 @@ def test_staff_are_asked_to_verify_a_renamed_signer_for_a_strict_letter(scenario
     with pytest.raises(Forbidden):
         scenario.sign(0)
     assert {context["person"] for _, context in list_mail("members/authority")} == {"Samuel Reed"}
-    (claim,) = db.read(members.list_pending_claims, scenario.staff)
-    db.run(members.verify_authority, scenario.staff, claim_id=claim.id, shown=claim.digest)
+    (claim,) = db.read(list_pending_claims, scenario.staff)
+    db.run(verify_authority, scenario.staff, claim_id=claim.id, shown=claim.digest)
     assert scenario.sign(0).signoff.approves
 
 
@@ -370,7 +371,7 @@ def test_two_person_rule_needs_a_colleague_to_prepare_this_name(scenario):
         confirm_new_name(scenario)
     prepare(clerk, NEW)
     assert get_printed_name(scenario) == OLD
-    assert db.fetch(signoffs.get_latest_prepared_answer, scenario.round.id, clerk.member_id) is None
+    assert db.fetch(get_latest_prepared_answer, scenario.round.id, clerk.member_id) is None
     confirm_new_name(scenario)
     assert get_printed_name(scenario) == NEW
     assert describe_confirmation(scenario)["Prepared by (name confirmation)"].startswith("Clerk ")

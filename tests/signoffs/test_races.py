@@ -17,11 +17,12 @@ from portal.audit.models import LogEntry
 from portal.core.actor import StepUpProof
 from portal.core.errors import Conflict, PortalError
 from portal.core.ids import new_id
-from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers import service as answers
+from portal.signoffs.dto import IssuanceSnapshot, ReceiptView, RoundView
 from portal.signoffs.models import Round, Signoff
 from portal.signoffs.rounds import freezing
+from portal.signoffs.rounds.closing import cancel_round, close_round, close_round_if_due
 from portal.signoffs.rounds.queries import build_round_view
 from tests.conftest import ON_POSTGRES
 from tests.signoffs.scenario import DEADLINE
@@ -44,13 +45,13 @@ def test_concurrent_answers_from_one_company_are_sequenced_and_one_counts(scenar
     )
     assert not any(isinstance(result, Exception) for result in results)
     history = db.read(
-        lambda session, _act: signoffs.list_signoff_history(session, scenario.round.id), scenario.staff
+        lambda session, _act: tally.list_signoff_history(session, scenario.round.id), scenario.staff
     )
     assert [signoff.sequence for signoff in history] == list(range(1, 13))
     assert (
         len(
             db.read(
-                lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at),
+                lambda session, act: tally.current_signoffs(session, scenario.round.id, act.at),
                 scenario.staff,
             )
         )
@@ -75,19 +76,17 @@ def test_concurrent_submissions_of_same_form_create_one_signoff(scenario):
 def test_closing_during_concurrent_answers_keeps_every_acknowledged_signoff(scenario):
     scenario.open("2/3")
     jobs = [lambda n=n: scenario.sign(n) for n in range(9)]
-    jobs += [lambda: db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)] * 4
+    jobs += [lambda: db.run(close_round, scenario.staff, round_id=scenario.round.id)] * 4
     jobs += [lambda n=n: scenario.withdraw(n) for n in range(4)]
     results = run_concurrently(*jobs)
     view = scenario.now()
     verdict = db.read(
-        lambda session, act: signoffs.get_verdict(session, scenario.round.id, act.at), scenario.staff
+        lambda session, act: tally.get_verdict(session, scenario.round.id, act.at), scenario.staff
     )
-    acknowledged = {result.signoff.id for result in results if isinstance(result, signoffs.ReceiptView)}
+    acknowledged = {result.signoff.id for result in results if isinstance(result, ReceiptView)}
     stored = {
         result.id
-        for result in db.read(
-            lambda s, _a: signoffs.list_signoff_history(s, scenario.round.id), scenario.staff
-        )
+        for result in db.read(lambda s, _a: tally.list_signoff_history(s, scenario.round.id), scenario.staff)
     }
     assert acknowledged == stored
     if view.state == "carried":
@@ -105,8 +104,8 @@ def test_concurrent_freeze_and_withdrawal_are_serialized(scenario):
     results = run_concurrently(
         scenario.freeze, *(lambda n=n: scenario.withdraw(n) for n in range(3)), scenario.freeze
     )
-    frozen = [result for result in results if isinstance(result, signoffs.IssuanceSnapshot)]
-    withdrawn = [result.signoff for result in results if isinstance(result, signoffs.ReceiptView)]
+    frozen = [result for result in results if isinstance(result, IssuanceSnapshot)]
+    withdrawn = [result.signoff for result in results if isinstance(result, ReceiptView)]
     in_time = [result for result in withdrawn if not result.is_after_numbering]
     assert bool(frozen) != bool(in_time)  # either the letter was reserved, or somebody withdrew before
     if frozen:
@@ -118,7 +117,7 @@ def test_concurrent_freeze_and_withdrawal_are_serialized(scenario):
 def test_concurrent_opens_create_one_round(scenario):
     results = run_concurrently(*([scenario.open] * 8))
     assert Counter(type(result).__name__ for result in results)["RoundView"] == 1
-    assert all(isinstance(result, Conflict | signoffs.RoundView) for result in results)
+    assert all(isinstance(result, Conflict | RoundView) for result in results)
     with db.get_database().readers() as session:
         assert session.scalar(sa.select(sa.func.count()).select_from(Round)) == 1
 
@@ -181,7 +180,7 @@ def test_signoffs_run_in_parallel_across_members_and_serially_within_one(scenari
 @ON_POSTGRES
 def test_later_signoff_does_not_overtake_waiting_cancellation(scenario, paused):
     assert paused.start_blocking_job(
-        lambda: db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="No.")
+        lambda: db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="No.")
     )
     late = paused.start_blocking_job(lambda: scenario.sign(1))
     paused.resume.set()
@@ -299,7 +298,7 @@ class LastSecond:
 
         def close():
             self.has_read.wait(60)
-            return db.run(signoffs.close_round, staff, round_id=scenario.round.id)
+            return db.run(close_round, staff, round_id=scenario.round.id)
 
         # Without the lock, one close can return before another has written the log entry.
         all_closed = threading.Barrier(3, action=self.carried.set)
@@ -333,7 +332,7 @@ class LastSecond:
         assert not any(thread.is_alive() for thread in threads)
         try:
             db.run(
-                signoffs.close_round_if_due,
+                close_round_if_due,
                 actor_at_last_moment(self.scenario.staff, DEADLINE),
                 self.scenario.round.id,
             )
@@ -347,7 +346,7 @@ class LastSecond:
         round_id = self.scenario.round.id
         stored = {
             item.id: item
-            for item in db.read(lambda s, _a: signoffs.list_signoff_history(s, round_id), self.scenario.staff)
+            for item in db.read(lambda s, _a: tally.list_signoff_history(s, round_id), self.scenario.staff)
         }
         assert {item.signoff.id for item in self.receipts} == set(
             stored
@@ -374,7 +373,7 @@ class LastSecond:
             elif kind == "signoffs:round:quorum_lost":
                 assert not enough
         assert verdicts == 1
-        vote_tally = db.read(lambda s, a: signoffs.get_tally(s, round_id, a.at), self.scenario.staff)
+        vote_tally = db.read(lambda s, a: tally.get_tally(s, round_id, a.at), self.scenario.staff)
         totals = Counter(decisions.values())
         assert (vote_tally.approved, vote_tally.declined) == (totals["approve"], totals["decline"])
         return Counter(item.decision.value for item in stored.values())

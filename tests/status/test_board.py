@@ -15,8 +15,8 @@ from portal.core.permissions import Role
 from portal.members.invitations.service import create_invitation
 from portal.members.models import Seat
 from portal.notifications.models import Message
-from portal.signoffs import service as signoffs
 from portal.signoffs.rounds import reminders
+from portal.signoffs.rounds.closing import close_due_rounds
 from portal.status import filters
 from portal.status.company_table import load_all_companies
 from portal.status.last_contact import get_last_contacts
@@ -144,7 +144,7 @@ def test_reminder_route_reminds_selected_members(voting):
 def test_lapsed_vote_still_shows_missing_approvals_after_new_vote_opens(voting):
     scenario, rounds_url = voting.scenario, f"/drafts/{voting.scenario.letter_id}/rounds"
     scenario.sign(0)
-    signoffs.close_due_rounds(scenario.at(scenario.staff, NOW + 5 * DAY))
+    close_due_rounds(scenario.at(scenario.staff, NOW + 5 * DAY))
     assert "The quorum was not met by the deadline" in voting.text()
     first = scenario.round.id
     scenario.open("2/3", deadline=NOW + 9 * DAY)

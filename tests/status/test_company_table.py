@@ -14,10 +14,9 @@ from portal.notifications import delivery
 from portal.notifications.models import Message
 from portal.sending import drafts
 from portal.sending.signers import read_signer_table
-from portal.signoffs import service as signoffs
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.rounds.reminders import send_link
+from portal.signoffs.rounds.reminders import get_reminder_history, send_link
 from portal.status import company_table, filters, progress
 from portal.web.components.tables import parse_table_query
 from tests.bench.query_counter import count_queries
@@ -43,7 +42,7 @@ def lock_link(address):
 
 
 def count_reminders(office, view):
-    history = db.read(lambda session, _act: signoffs.get_reminder_history(session, view.id), office.staff)
+    history = db.read(lambda session, _act: get_reminder_history(session, view.id), office.staff)
     return sum(map(len, history.values()))
 
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from portal.works.service import WorkListing
+from portal.works.fields.work import WorkListing
 from tests.signoffs.scenario import CONSENTS
 from tests.support.scenarios.exports import export_listings
 from tests.support.scenarios.works_lists import NEW, OLD, SECRET, scenario, share, site, submit  # noqa: F401

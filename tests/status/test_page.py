@@ -15,8 +15,9 @@ from portal.drafting.composition.brief import brief_from_toml
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.members.invitations.signers import Invitee
-from portal.signoffs import service as signoffs
+from portal.members.setup.settings import resolve_time_zone
 from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.closing import abandon_letter, cancel_round
 from portal.status import progress, todo
 from tests.application.html_checks import links, page, text_of
 from tests.application.rows import insert
@@ -25,6 +26,7 @@ from tests.bench.query_counter import commit_unrelated_write, count_queries
 from tests.conftest import make_actor
 from tests.correspondence.conftest import app_and_letter
 from tests.signoffs.scenario import DUE, EXAMPLE, build_scenario, start_of_minute
+from tests.support.stubs import replace_function
 from tests.works.sample_lists import make_works_scenario
 
 __all__ = ["app_and_letter"]
@@ -157,7 +159,7 @@ def test_quorum_marker_needs_a_required_number_of_signatures(database, condition
 def test_cancelled_round_returns_the_letter_to_draft_and_later_points_to_the_current_status(app):
     scenario = build_recent_scenario()
     first = open_round(scenario)
-    db.run(signoffs.cancel_round, scenario.staff, round_id=first.id, reason="Wrong recipient.")
+    db.run(cancel_round, scenario.staff, round_id=first.id, reason="Wrong recipient.")
     status = read_status(app, scenario)
     assert (status.stage, status.primary) == ("Draft", ["Review and send"])
     assert "Wrong recipient." in status.text
@@ -170,7 +172,7 @@ def test_cancelled_round_returns_the_letter_to_draft_and_later_points_to_the_cur
 
 def test_discarded_letter_shows_its_stage_and_offers_to_write_another(app):
     scenario = build_recent_scenario()
-    db.run(signoffs.abandon_letter, scenario.staff, letter_id=scenario.letter_id)
+    db.run(abandon_letter, scenario.staff, letter_id=scenario.letter_id)
     status = read_status(app, scenario)
     assert (status.stage, status.primary) == ("Discarded", ["Write letter"])
 
@@ -231,7 +233,7 @@ def test_demand_is_overdue_by_the_date_in_the_associations_time_zone(
     app, issued = app_and_letter
     now = datetime.fromisoformat(f"{DUE}T20:00Z")
     monkeypatch.setattr("portal.correspondence.views.base.datetime", SimpleNamespace(now=now.astimezone))
-    monkeypatch.setattr("portal.members.service.resolve_time_zone", lambda *_: zone)
+    replace_function(monkeypatch, resolve_time_zone, lambda *_: zone)
     client = client_of(app, issued.scenario.staff)
     todos = read_status(app, issued.scenario, client=client).todos
     assert any("past its deadline" in text for text in todos) is is_overdue

@@ -20,6 +20,7 @@ from portal.members.models import Member, Merged
 from portal.reports import stats
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds import progress
+from portal.signoffs.rounds.closing import cancel_round, close_round, close_round_if_due
 from portal.signoffs.rounds.opening import add_to_roll
 from portal.signoffs.voiding.service import void_approval
 from portal.status import exports
@@ -127,9 +128,7 @@ def test_officers_are_asked_again_when_a_supplements_deadline_passes(issued):
     ask_late(issued, 2)
     scenario.sign(2, consents=PUBLIC)
     db.run(progress.report_milestone, scenario.staff, round_id=scenario.round.id)
-    db.run(
-        signoffs.close_round, scenario.at(scenario.staff, scenario.round.deadline), round_id=scenario.round.id
-    )
+    db.run(close_round, scenario.at(scenario.staff, scenario.round.deadline), round_id=scenario.round.id)
     assert len(list_mail("signoffs/countersign")) == earlier + 2
 
 
@@ -149,7 +148,7 @@ def test_decline_in_a_lapsed_late_round_is_the_last_answer(issued):
     ask_late(issued, 2)
     scenario.sign(2, "decline")
     after = system_actor(scenario.round.deadline + timedelta(minutes=1))
-    assert db.run(signoffs.close_round_if_due, after, scenario.round.id).state == "lapsed"
+    assert db.run(close_round_if_due, after, scenario.round.id).state == "lapsed"
     assert list_answers(scenario) == [SIGNED, SIGNED, DECLINED, DECLINED]
 
 
@@ -216,7 +215,7 @@ def test_answers_to_an_earlier_text_are_shown_but_not_counted(database, make_sce
     scenario.open("1")
     scenario.sign(0)
     scenario.sign(1, "decline")
-    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Reworded.")
+    db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="Reworded.")
     scenario.publish(change=lambda _language, text: text + "\n\nThank you.")
     scenario.open("1")
     scenario.sign(2)

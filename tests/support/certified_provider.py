@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tests.support.programs import NPM
 
 CLIENT, SECRET = "portal", "a secret of the portal, at least 32 bytes long"

@@ -15,8 +15,8 @@ from portal.letters.preflight.service import check_round
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
 from portal.rehearsal.scenario import submit_works_file
-from portal.signoffs import service as signoffs
 from portal.signoffs.rounds import freezing
+from portal.signoffs.rounds.closing import close_round
 from tests.application.small_app import client_of
 from tests.conftest import make_actor
 from tests.signoffs.scenario import CONSENTS, build_scenario, start_of_minute
@@ -78,7 +78,7 @@ class Campaign:
         self.scenario.sign(1, consents=HIDDEN)
 
     def reserve(self, **options):
-        self.scenario.round = db.run(signoffs.close_round, self.staff, round_id=self.scenario.round.id)
+        self.scenario.round = db.run(close_round, self.staff, round_id=self.scenario.round.id)
         self.scenario.countersign()
         return db.run(
             issuance.reserve_issue,

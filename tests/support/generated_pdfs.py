@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.help.guide_builder import read_pdf_identifier
 
 

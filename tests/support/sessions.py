@@ -11,10 +11,10 @@ from sqlalchemy.orm import Session
 from portal import db, hooks
 from portal.core.actor import Actor, Factor, FactorKind, StepUpProof, system_actor
 from portal.core.permissions import Permission
-from portal.identity import service as identity
 from portal.identity.mfa import service as mfa
 from portal.identity.mfa import totp
 from portal.identity.models import Person, Totp
+from portal.identity.sessions import SessionGrant, open_session
 from portal.web.hooks import EXTENSION_KEY
 
 
@@ -25,12 +25,10 @@ def two_factors(at: datetime) -> tuple[Factor, Factor]:
 
 def start_test_session(
     person_id: str, seat_id: str | None = None, *, at: datetime | None = None
-) -> identity.SessionGrant:
+) -> SessionGrant:
     """Open a session for this user, authenticated with two factors."""
     actor = system_actor(at or datetime.now(UTC))
-    return db.run(
-        identity.open_session, actor, person_id=person_id, seat_id=seat_id, factors=two_factors(actor.at)
-    )
+    return db.run(open_session, actor, person_id=person_id, seat_id=seat_id, factors=two_factors(actor.at))
 
 
 APP_SECRET = "JBSWY3DPEHPK3PXPJBSWY3DPEHPK3PXP"
@@ -41,7 +39,7 @@ def ensure_authenticator(person_id: str) -> None:
     """Enrol an authenticator app for the user, unless they already have a second factor."""
     actor = system_actor(datetime.now(UTC))
     if not db.read(lambda session, _act: mfa.enrolled_factors(session, person_id).has_second_factor, actor):
-        db.run(identity.store_totp_secret, actor, person_id=person_id, secret=APP_SECRET)
+        db.run(mfa.store_totp_secret, actor, person_id=person_id, secret=APP_SECRET)
 
 
 def next_code(email: str) -> str:

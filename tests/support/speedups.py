@@ -33,6 +33,7 @@ from werkzeug.routing import Rule
 from whitenoise import WhiteNoise
 
 from portal import db
+from portal.core.i18n.messages import TRANSLATIONS
 from portal.core.ids import new_id
 from portal.db import migrations
 from portal.drafting.readiness import context as readiness_context
@@ -43,7 +44,6 @@ from portal.letters.seal.signer import Sealer
 from portal.lib import mentions
 from portal.lib.pdf.text import font_files
 from portal.web import assets
-from portal.web.layout import TRANSLATIONS
 from tests.support.fast_server import CHEAP_HASHER, MIGRATED_DATABASE
 from tests.support.tiers import SOAK
 from tests.support.verification import verify_bytes

@@ -5,7 +5,7 @@ import shlex
 
 import pytest
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tests.support import tiers
 
 TESTS = """

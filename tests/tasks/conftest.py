@@ -8,7 +8,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor, system_actor
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
@@ -18,7 +18,9 @@ from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
 from portal.notifications import delivery, mailer
 from portal.tasks import service as tasks
-from portal.tasks.service import NextLink, ProgressUnit, TaskFile, TaskResult, TaskStep
+from portal.tasks.completion import NOTIFY_JOB
+from portal.tasks.dto import NextLink, ProgressUnit, TaskFile, TaskStep, TaskView
+from portal.tasks.runner import TaskResult, make_notify_handler, make_run_handler
 from tests.application.rows import insert
 from tests.conftest import make_actor
 
@@ -52,13 +54,13 @@ class TaskScenario:
         }
         return db.run(tasks.enqueue_task, act, key=key, **options)
 
-    def get_task(self, act: Actor, errand_id: str) -> tasks.TaskView:
+    def get_task(self, act: Actor, errand_id: str) -> TaskView:
         return db.read(tasks.get_task, act, errand_id=errand_id)
 
     def worker(self, work=None) -> Worker:
         handlers = {
-            tasks.RUN_JOB: tasks.make_run_handler({"test": work or self.export_works}),
-            tasks.NOTIFY_JOB: tasks.make_notify_handler(),
+            tasks.RUN_JOB: make_run_handler({"test": work or self.export_works}),
+            NOTIFY_JOB: make_notify_handler(),
         }
         return Worker(handlers)
 

@@ -23,8 +23,10 @@ from portal.lib.storage.store import FileStore
 from portal.models import load_models
 from portal.tasks import runner
 from portal.tasks import service as tasks
-from portal.tasks.models import Task
-from portal.tasks.service import TaskResult, TaskState, TaskStep
+from portal.tasks.completion import finish_tracking
+from portal.tasks.dto import NextLink, TaskFile, TaskStep
+from portal.tasks.models import Task, TaskState
+from portal.tasks.runner import TaskResult
 from tests.tasks.conftest import AT, time_after
 
 pytestmark = pytest.mark.both_databases
@@ -46,7 +48,7 @@ def test_task_runs_as_its_owner_and_gives_a_message_file_and_next_link(scenario)
 
 
 def test_overlong_file_name_is_shortened_and_keeps_its_extension(scenario):
-    file = tasks.TaskFile(scenario.files.put(b"made"), "w" * 200 + ".xlsx", "text/csv", 4)
+    file = TaskFile(scenario.files.put(b"made"), "w" * 200 + ".xlsx", "text/csv", 4)
     task_id = scenario.enqueue(scenario.owner)
     scenario.worker(lambda *_: TaskResult(lambda *_: msg("Done"), file)).drain(time_after(seconds=1))
     assert db.read(tasks.get_task_file, scenario.owner, errand_id=task_id).name == "w" * 195 + ".xlsx"
@@ -268,12 +270,13 @@ def test_long_task_sends_an_email_in_its_owners_language(scenario):
     values = json.loads(context)
     assert values["has_file"] is True
     assert "works.csv" in values["title"]
-    from portal.notifications import delivery, mailer
+    from portal.notifications import mailer
+    from portal.notifications.content.rendering import render_email
 
-    subject, text = delivery.render_email("errands/ended", "ja", values, mailer.get_mailer())
+    subject, text = render_email("errands/ended", "ja", values, mailer.get_mailer())
     assert "完了" in subject
     assert "/work/" not in text  # The owner has no credentials.
-    subject, text = delivery.render_email(
+    subject, text = render_email(
         "errands/ended", "en", {**values, "is_done": False, "by_link": False}, mailer.get_mailer()
     )
     assert subject.startswith("Failed:")
@@ -307,25 +310,25 @@ def test_tracking_task_shows_a_jobs_progress_and_sends_no_email(scenario):
             key="seal:1",
             title=msg("Seal %(reference)s", reference="X-1"),
             steps=(TaskStep(msg("Read file")), TaskStep(msg("Validate rows"))),
-            onward=tasks.NextLink("/x", msg("View")),
+            onward=NextLink("/x", msg("View")),
         )
 
     assert track(system_actor(AT)) is None
     task_id = track(scenario.staff)
     assert track(scenario.staff) == task_id
-    progress = tasks.JobProgress("seal:1", time_after(seconds=1))
+    progress = runner.JobProgress("seal:1", time_after(seconds=1))
     progress.step(1)
     task = scenario.get_task(scenario.staff, task_id)
     assert (task.state, task.step, task.percent) == (TaskState.running, 1, 50)
     db.run(
-        lambda s, act: tasks.finish_tracking(s, act, key="seal:1", said=msg("Done.")),
+        lambda s, act: finish_tracking(s, act, key="seal:1", said=msg("Done.")),
         system_actor(time_after(minutes=1)),
     )
     progress.step(1)  # Progress after the task has finished is ignored.
     assert scenario.get_task(scenario.staff, task_id).state is TaskState.done
     scenario.worker().drain(time_after(hours=1))
     assert scenario.messages() == []  # The job's package sends its own email.
-    tasks.JobProgress("nobody:asked", AT).step(0)
+    runner.JobProgress("nobody:asked", AT).step(0)
 
 
 # --- clean-up -------------------------------------------------------------------------------------
@@ -340,8 +343,8 @@ def test_task_file_is_deleted_after_the_retention_period(scenario):
         replace(scenario.owner, at=time_after(days=8)),
     )
     week = timedelta(days=7)
-    assert not db.read(tasks.has_expired_tasks, day_six, kept=week)
-    tasks.clean_up_tasks(day_six, scenario.files, kept=week)
+    assert not db.read(runner.has_expired_tasks, day_six, kept=week)
+    runner.clean_up_tasks(day_six, scenario.files, kept=week)
     assert scenario.files.get(db.read(tasks.get_task_file, day_six, errand_id=task_id).digest) == b"made"
     later_id = db.run(
         tasks.enqueue_task,
@@ -353,15 +356,15 @@ def test_task_file_is_deleted_after_the_retention_period(scenario):
         payload={},
         given=scenario.files.put(b"given"),
     )
-    assert db.read(tasks.has_expired_tasks, day_eight, kept=week)
-    tasks.clean_up_tasks(day_eight, scenario.files, kept=2 * week)
+    assert db.read(runner.has_expired_tasks, day_eight, kept=week)
+    runner.clean_up_tasks(day_eight, scenario.files, kept=2 * week)
     assert scenario.files.is_intact(db.read(tasks.get_task_file, day_eight, errand_id=task_id).digest)
-    tasks.clean_up_tasks(day_eight, scenario.files, kept=week)
+    runner.clean_up_tasks(day_eight, scenario.files, kept=week)
     assert not scenario.files.is_intact(file.digest)
     with pytest.raises(NotFound, match="file has expired"):
         db.read(tasks.get_task_file, day_eight, errand_id=task_id)
     assert scenario.files.is_intact(scenario.files.put(b"given"))  # Another task still needs this file.
-    tasks.clean_up_tasks(replace(scenario.owner, at=time_after(days=31)), scenario.files, kept=week)
+    runner.clean_up_tasks(replace(scenario.owner, at=time_after(days=31)), scenario.files, kept=week)
     assert [view.id for view in db.read(tasks.list_own_tasks, scenario.owner)] == [later_id]
 
 
@@ -380,7 +383,7 @@ def _run_until_killed(url: str, folder: str) -> None:
             progress(number, 600)
         raise AssertionError("it was to be killed")
 
-    Worker({tasks.RUN_JOB: tasks.make_run_handler({"test": work})}).run_once(AT)
+    Worker({tasks.RUN_JOB: runner.make_run_handler({"test": work})}).run_once(AT)
 
 
 @pytest.mark.integration

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 
 STAND_INS = {
     "bin/make": 'echo "make $*"; case "$*" in $FAILING) exit 2 ;; esac',

@@ -12,7 +12,7 @@ from tools import source_lint
 def graph() -> grimp.ImportGraph:
     """Return an import graph in which one package's models have only permitted importers."""
     graph = grimp.ImportGraph()
-    for importer in ("portal.works.service", "portal.models"):
+    for importer in ("portal.works.lists", "portal.models"):
         graph.add_import(importer=importer, imported="portal.works.models")
     return graph
 

@@ -16,7 +16,7 @@ from flask import Flask
 
 from portal import db
 from portal.app import create_app
-from portal.config import from_environment
+from portal.config.environment import from_environment
 from portal.core.ids import new_id
 from tests.support.db_snapshots import restore_snapshot, save_snapshot
 from tests.upgrade.client import CODE_PATTERN, ApiClient, Browser, find_in_outbox

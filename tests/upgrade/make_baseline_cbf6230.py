@@ -12,14 +12,11 @@ from unittest import mock
 import pyotp
 import time_machine
 from flask import Flask
-from portal.api.scopes import Scope
-from portal.kernel.act import Act, Factor, FactorKind, Proof, Role, new_id, system_act
-from portal.signoffs.heard import Heard
-from portal.signoffs.receipt_paper import receipt_pdf
 from recording import download_files, run_command, save_baseline
 
 from portal import db
 from portal.api import tokens
+from portal.api.scopes import Scope
 from portal.app import create_app
 from portal.campaigns import service as campaigns
 from portal.config import from_environment
@@ -28,12 +25,15 @@ from portal.drafting import service as drafting
 from portal.drafting import shipped
 from portal.identity import codes, factors
 from portal.identity import service as identity
+from portal.kernel.act import Act, Factor, FactorKind, Proof, Role, new_id, system_act
 from portal.letters import bundling
 from portal.letters import service as letters
 from portal.members import service as members
 from portal.rehearsal import inputs, play
 from portal.signoffs import preparing, quorum, recording
 from portal.signoffs import service as signoffs
+from portal.signoffs.heard import Heard
+from portal.signoffs.receipt_paper import receipt_pdf
 from portal.works import service as works
 
 PASSWORD = "paper kites above the old canal"

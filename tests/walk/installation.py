@@ -22,7 +22,7 @@ from portal import db
 from portal.app import create_app
 from portal.audit.recovery import Recovery
 from portal.cli.setup import create_setup_notice
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import system_actor
 from portal.ops.backup.recovery import recover_in_place
 from portal.ops.backup.restored_disk import hold_if_interrupted

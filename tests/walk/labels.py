@@ -8,7 +8,7 @@ from functools import cache
 
 from babel.messages.mofile import read_mo
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 
 _PLACEHOLDER = re.compile(r"%\(\w+\)[sd]")
 

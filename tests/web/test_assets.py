@@ -10,7 +10,7 @@ import pytest
 from flask import Flask
 from flask.testing import FlaskClient
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.web import assets
 from tests.support.programs import npm_packages
 

@@ -13,9 +13,11 @@ from sqlalchemy import update
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.identity import service as identity
 from portal.identity.models import SignInSession
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.registry.service import set_association
+from portal.members.seats import service as seats_service
+from portal.members.seats.service import end_seat, list_person_seats, seat_for_session
 from portal.web.form_recovery import capture_form
 from tests.conftest import ROOT
 from tests.identity.pages import Browser, PageValidator, small_app
@@ -31,21 +33,21 @@ def run_as_system(use_case, **values):
 
 
 def add_seat(person, member, *roles):
-    return run_as_system(members.add_seat, person_id=person.id, member_id=member and member.id, roles=roles)
+    return run_as_system(
+        seats_service.add_seat, person_id=person.id, member_id=member and member.id, roles=roles
+    )
 
 
 @pytest.fixture
 def app(database, tmp_path):
     app = small_app(tmp_path)
-    run_as_system(members.set_association, **ASSOCIATION)
+    run_as_system(set_association, **ASSOCIATION)
     return app
 
 
 @pytest.fixture
 def person(app):
-    return run_as_system(
-        identity.create_person, email=EMAIL, name="水城 彩", language="en", password=PASSWORD
-    )
+    return run_as_system(create_person, email=EMAIL, name="水城 彩", language="en", password=PASSWORD)
 
 
 @pytest.fixture
@@ -99,9 +101,7 @@ def test_seat_switch_and_sign_out_work_from_stale_tab(browser, person):
 
 def test_seat_conflict_page_does_not_reveal_other_users_company(browser, person):
     url, fields, _seats = open_form_then_switch_seat(browser, person)
-    other = run_as_system(
-        identity.create_person, email="x@c.example", name="X", language="en", password=PASSWORD
-    )
+    other = run_as_system(create_person, email="x@c.example", name="X", language="en", password=PASSWORD)
     other_seat = add_seat(other, make_member("c", "C Inc.", "", ""), Role.manager)
     for seat_id in (other_seat.id, "0" * 32, ""):
         response = browser.client.post(url, data={**fields, "acting_seat": seat_id})
@@ -112,12 +112,12 @@ def test_seat_conflict_page_does_not_reveal_other_users_company(browser, person)
 @pytest.mark.variation
 def test_session_with_ended_seat_does_not_switch_to_another(database):
     member, other = make_member("a", "A Inc.", "", ""), make_member("b", "B Inc.", "", "")
-    person = run_as_system(identity.create_person, email=EMAIL, name="A", language="en", password=PASSWORD)
+    person = run_as_system(create_person, email=EMAIL, name="A", language="en", password=PASSWORD)
     first, second = add_seat(person, member, Role.viewer), add_seat(person, other, Role.viewer)
-    run_as_system(members.end_seat, seat_id=first.id)
+    run_as_system(end_seat, seat_id=first.id)
     act = system_actor(datetime.now(UTC))
-    assert db.read(lambda s, _a: members.seat_for_session(s, person.id, first.id), act) == (None, 1)
-    assert db.read(lambda s, _a: members.seat_for_session(s, person.id, None), act) == (second, 1)
+    assert db.read(lambda s, _a: seat_for_session(s, person.id, first.id), act) == (None, 1)
+    assert db.read(lambda s, _a: seat_for_session(s, person.id, None), act) == (second, 1)
 
 
 def test_handwritten_form_templates_include_seat_field():
@@ -149,9 +149,7 @@ def post_after_session_expiry(browser, person):
     browser.sign_in(EMAIL, PASSWORD)
     staff_seat = next(
         s
-        for s in db.read(
-            lambda s, _a: members.list_person_seats(s, person.id), system_actor(datetime.now(UTC))
-        )
+        for s in db.read(lambda s, _a: list_person_seats(s, person.id), system_actor(datetime.now(UTC)))
         if not s.member_id
     )
     browser.post("/seats", seat=staff_seat.id)

@@ -13,11 +13,12 @@ from portal.core.actor import system_actor
 from portal.core.errors import FieldError, PassageError, UnconfirmedPassagesError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from portal.letters import letterhead
 from portal.lib.storage.backend import FolderBackend, StorageUnavailableError
 from portal.lib.storage.pending_uploads import PendingUploadStore
-from portal.members import service as members
+from portal.members.registry.service import set_association
+from portal.members.seats.service import add_seat, end_seat
 from portal.web import forms
 from portal.web.context import SecondFactorRequiredError, SignInRequiredError
 from portal.web.form_recovery import load_saved_form
@@ -33,15 +34,15 @@ def run_as_system(use_case, **values):
 
 
 def add_administrator(email):
-    person = run_as_system(identity.create_person, email=email, name="Aya", language="en", password=PASSWORD)
-    seat = run_as_system(members.add_seat, person_id=person.id, member_id=None, roles=[Role.administrator])
+    person = run_as_system(create_person, email=email, name="Aya", language="en", password=PASSWORD)
+    seat = run_as_system(add_seat, person_id=person.id, member_id=None, roles=[Role.administrator])
     return person.id, seat.id
 
 
 @pytest.fixture
 def app(sqlite_database, tmp_path):
     app = small_app(tmp_path)
-    run_as_system(members.set_association, **ASSOCIATION)
+    run_as_system(set_association, **ASSOCIATION)
     return app
 
 
@@ -174,7 +175,7 @@ def test_erasure_deletes_kept_files(app, user, client):
     store, path = app.extensions["rensho-passing"], f"/people/{user[0]}/erase"
     assert list(store.place.names())
     colleague = client_for(app, *add_administrator("ren@guild.example"))
-    run_as_system(members.end_seat, seat_id=user[1])
+    run_as_system(end_seat, seat_id=user[1])
     (shown,) = lxml.html.fromstring(colleague.get(path).text).xpath("//input[@name='shown']/@value")
     assert submit(colleague, path, shown=shown).status_code == 303
     assert list(store.place.names()) == []

@@ -41,6 +41,7 @@ WITHOUT_REDIRECT = {
     "members.import": "preview; the import itself redirects",
     "members.invite_contacts": "preview at Strict; inviting redirects",
     "signoffs.provide_works": "preview; adding the list redirects",
+    "signoffs.what_if": "stores nothing",
     "works.own_changes": "download",
     "works.submitted_changes": "download",
 }

@@ -22,10 +22,11 @@ import xlsxwriter
 from portal import db
 from portal.core.ids import new_id
 from portal.models import load_models
-from portal.works import service as works
 from portal.works.formats import spreadsheet
 from portal.works.lists import uploads
+from portal.works.lists.service import get_draft_page
 from portal.works.search import service as search
+from portal.works.submissions.service import submit_list
 from tests.works.sample_lists import WorksScenario, make_works_scenario
 
 ROWS = 100_000
@@ -157,7 +158,7 @@ def measure_import(scenario: WorksScenario, data: bytes, measured: StepTimings) 
     with measured(LIST):
         db.run(uploads.confirm_upload, act, **scope, shown=saved.id)
     with measured(SUBMIT):
-        submission = db.run(works.submit_list, act, **scope, consent="public")
+        submission = db.run(submit_list, act, **scope, consent="public")
     with measured(INDEXING):
         db.run(search.index_submission, act, submission_id=submission.id)
 
@@ -166,7 +167,7 @@ def measure_pages(scenario: WorksScenario, measured: StepTimings) -> None:
     """Time the member's page queries on the list."""
     for query in PAGE_QUERIES:
         with measured(f"page {query or ''}"):
-            db.read(works.get_draft_page, scenario.one, **scenario.scope(scenario.one), **query)
+            db.read(get_draft_page, scenario.one, **scenario.scope(scenario.one), **query)
 
 
 def run_round(data: bytes, measured: StepTimings) -> None:

@@ -7,8 +7,10 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.works import service as works
+from portal.works.dto import ListView, SubmissionView
 from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.lists.service import get_works_list, replace_rows
+from portal.works.submissions.service import submit_list
 from tests.application.rows import insert
 from tests.conftest import make_actor
 
@@ -43,15 +45,15 @@ class WorksScenario:
 
     def fill(self, act: Actor, *rows: WorkRow, **kw) -> int:
         """Replace the member's draft list with *rows*, or append them if ``add=True``."""
-        return db.run(works.replace_rows, act, **self.scope(act), rows=rows, **kw)
+        return db.run(replace_rows, act, **self.scope(act), rows=rows, **kw)
 
-    def submit(self, act: Actor, consent="public", **kw) -> works.SubmissionView:
-        return db.run(works.submit_list, act, **self.scope(act), consent=consent, **kw)
+    def submit(self, act: Actor, consent="public", **kw) -> SubmissionView:
+        return db.run(submit_list, act, **self.scope(act), consent=consent, **kw)
 
-    def list(self, act: Actor) -> works.ListView:
-        return db.read(works.get_works_list, act, **self.scope(act))
+    def list(self, act: Actor) -> ListView:
+        return db.read(get_works_list, act, **self.scope(act))
 
-    def submit_works(self, act: Actor, *rows: WorkRow, **kw) -> works.SubmissionView:
+    def submit_works(self, act: Actor, *rows: WorkRow, **kw) -> SubmissionView:
         self.fill(act, *rows)
         return self.submit(act, **kw)
 

@@ -26,11 +26,11 @@ from portal.audit import log
 from portal.core.actor import Actor, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import STAFF_ROLES
-from portal.members import service as members
+from portal.members.registry.service import set_association
 from portal.rehearsal.scenario import publish_draft
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.opening import open_round
 from portal.works import exports
-from portal.works import service as works
+from portal.works.claims.service import settle_claims
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import (
     CoOwner,
@@ -42,6 +42,9 @@ from portal.works.fields.work import (
     WorkRow,
 )
 from portal.works.formats.spreadsheet import read_works_file
+from portal.works.lists.uploads import confirm_upload, save_upload
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.review import return_submission, save_work_remark
 from tests.application.html_checks import ValidatingClient, page, text_of
 from tests.application.rows import insert
 from tests.application.small_app import client_with_new_seat, small_app
@@ -128,21 +131,19 @@ def _create_returned_list(scenario: WorksScenario) -> dict[str, str]:
     scope, review = scenario.scope(scenario.one), {**scenario.scope(scenario.one)}
     scenario.submit_works(scenario.other, MIST, ROCKET)
     submission = scenario.submit_works(scenario.one, ROW, SHARED_ROW)
-    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="canarybasis")
+    db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="canarybasis")
     review["submission_id"] = submission.id
-    db.run(works.save_work_remark, scenario.staff, **review, number=1, text="canaryremark")
-    db.run(works.return_submission, scenario.staff, **review, reason="canaryreason")
+    db.run(save_work_remark, scenario.staff, **review, number=1, text="canaryremark")
+    db.run(return_submission, scenario.staff, **review, reason="canaryreason")
     scenario.fill(scenario.one, WorkRow("canarydraft"), add=True)
     for data, name in (
         ("Title,Year,Share\nSalt,2001,\ncanarybroken,2002,150%\n", "a.csv"),
         ("Title\ncanarywaits\n", "canaryfile.csv"),
     ):
         result = read_works_file(data.encode())
-        upload = db.run(
-            works.save_upload, scenario.one, **scope, file_name=name, data=data.encode(), result=result
-        )
+        upload = db.run(save_upload, scenario.one, **scope, file_name=name, data=data.encode(), result=result)
         if name == "a.csv":
-            db.run(works.confirm_upload, scenario.one, **scope, shown=upload.id, add=True)
+            db.run(confirm_upload, scenario.one, **scope, shown=upload.id, add=True)
     return {**review, "number": "1"}
 
 
@@ -165,20 +166,18 @@ def _create_second_campaign(scenario: WorksScenario) -> str:
 def _open_vote(scenario: WorksScenario) -> dict[str, str]:
     """Submit both lists, add an unsent staff remark to one, and open a vote on a letter."""
     db.run(
-        members.set_association, system_actor(scenario.staff.at), names={"en": "Fictional Association"}, code="FCA",
+        set_association, system_actor(scenario.staff.at), names={"en": "Fictional Association"}, code="FCA",
         address={"en": ["1 Example Street"]}, contact="office@fca.example",
     )  # fmt: skip
     create_officer()
     scenario.submit_works(scenario.other, MIST, ROCKET)
     submission = scenario.submit_works(scenario.one, ROW, SHARED_ROW)
     scope = {**scenario.scope(scenario.one), "submission_id": submission.id}
-    db.run(works.save_work_remark, scenario.staff, **scope, number=1, text="canaryunsent")
-    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="canarybasis")
+    db.run(save_work_remark, scenario.staff, **scope, number=1, text="canaryunsent")
+    db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="canarybasis")
     revision = publish_draft(scenario.staff, scenario.campaign_id, load_brief_without_exhibits(), "First.")
     deadline = scenario.staff.at + timedelta(days=14)
-    round_ = db.run(
-        signoffs.open_round, scenario.staff, letter_id=revision.letter_id, rule="1", deadline=deadline
-    )
+    round_ = db.run(open_round, scenario.staff, letter_id=revision.letter_id, rule="1", deadline=deadline)
     return {
         **scope, "number": "1", "letter_id": revision.letter_id, "revision_id": revision.id, "since": revision.id,
         "round_id": round_.id,
@@ -323,9 +322,7 @@ def test_audit_log_leaks_no_works_data(site: CanarySite) -> None:
 def test_signing_page_shows_submission_number_digest_and_counts(site: CanarySite) -> None:
     params = site.places[-1]
     scope = {name: params[name] for name in ("campaign_id", "member_id")}
-    submission = db.read(
-        lambda session, _act: works.get_latest_submission(session, **scope), site.scenario.one
-    )
+    submission = db.read(lambda session, _act: get_latest_submission(session, **scope), site.scenario.one)
     html = site.owner.get(f"/rounds/{params['round_id']}/sign").text
     text = " ".join(text_of(page(html)).split())
     assert submission is not None

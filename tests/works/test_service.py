@@ -12,13 +12,34 @@ from portal import db
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.permissions import POLICY, Permission, Role
-from portal.works import service as works
+from portal.works.claims.service import list_visible_claims, list_work_claims, mark_joint, settle_claims
+from portal.works.dto import ListView
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import CoOwner, WorkKind, WorkListing, WorkRow
 from portal.works.formats.spreadsheet import read_works_file
+from portal.works.lists.service import (
+    delete_row,
+    get_draft_page,
+    get_draft_works,
+    get_row,
+    get_works_list,
+    replace_rows,
+    save_row,
+)
+from portal.works.lists.uploads import confirm_upload, discard_upload, get_upload_preview, save_upload
 from portal.works.models import LIST_TRANSITIONS, ListState
-from portal.works.submissions.service import rows_digest
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.review import accept_submission, return_submission
+from portal.works.submissions.service import (
+    get_submission_page,
+    get_submitted_rows,
+    list_submission_history,
+    load_submission_rows,
+    preview_submission_digests,
+    rows_digest,
+    submit_list,
+)
 from tests.application.rows import insert
 from tests.conftest import make_actor
 from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario
@@ -34,14 +55,14 @@ CSV = b"Title,Kind,Rights from\nMist,tv,2014\nRocket,tv,20x1\nSalt,film,2013\n"
 
 def upload(scenario, act, data=CSV, name="works.csv"):
     return db.run(
-        works.save_upload, act, **scenario.scope(act), file_name=name, data=data, result=read_works_file(data)
+        save_upload, act, **scenario.scope(act), file_name=name, data=data, result=read_works_file(data)
     )
 
 
 def draft_titles(scenario, act, **kw):
     return [
         (item.number, item.row.title)
-        for item in db.read(works.get_draft_page, act, **scenario.scope(act), **kw).rows
+        for item in db.read(get_draft_page, act, **scenario.scope(act), **kw).rows
     ]
 
 
@@ -54,7 +75,7 @@ def log_kinds(session, _act):
 
 @pytest.mark.variation
 def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(scenario):
-    assert scenario.list(scenario.one) == works.ListView(
+    assert scenario.list(scenario.one) == ListView(
         scenario.campaign_id,
         scenario.one.member_id,
         ListState.draft,
@@ -71,7 +92,7 @@ def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(scenario)
     saved = upload(scenario, scenario.one)
     assert (saved.rows, saved.left_out) == (2, 1)
     assert scenario.list(scenario.one).count == 0
-    preview = db.read(works.get_upload_preview, scenario.one, **scenario.scope(scenario.one))
+    preview = db.read(get_upload_preview, scenario.one, **scenario.scope(scenario.one))
     assert [row.title for row in preview.sample] == ["Mist", "Salt"]
     assert [(p.line, p.column) for p in preview.problems] == [(3, "Rights from")]
     assert "20x1" in preview.problems[0].sentence.render("en")
@@ -80,28 +101,28 @@ def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(scenario)
         ("Kind", "kind"),
         ("Rights from", "since"),
     )
-    assert db.run(works.confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=saved.id) == 2
+    assert db.run(confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=saved.id) == 2
     view = scenario.list(scenario.one)
     assert (view.count, view.version, view.upload) == (2, 1, None)
     assert draft_titles(scenario, scenario.one) == [(1, "Mist"), (3, "Salt")]
     with pytest.raises(NotFound):
-        db.run(works.confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=saved.id)
+        db.run(confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=saved.id)
 
 
 def test_confirming_upload_replaced_by_newer_file_is_rejected(scenario):
     saved = upload(scenario, scenario.one)
     upload(scenario, scenario.one, b"Title\nOther\n")
     with pytest.raises(StaleDataError):
-        db.run(works.confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=saved.id)
+        db.run(confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=saved.id)
     assert scenario.list(scenario.one).count == 0
-    db.run(works.discard_upload, scenario.one, **scenario.scope(scenario.one))
+    db.run(discard_upload, scenario.one, **scenario.scope(scenario.one))
     assert scenario.list(scenario.one).upload is None
 
 
 def test_rows_can_be_appended_to_or_replace_the_draft(scenario):
     scenario.fill(scenario.one, MIST)
     upload_id = upload(scenario, scenario.one).id
-    db.run(works.confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=upload_id, add=True)
+    db.run(confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=upload_id, add=True)
     # Number 3 is reserved for the file's invalid row.
     assert draft_titles(scenario, scenario.one) == [(1, "霧の灯台守"), (2, "Mist"), (4, "Salt")]
     scenario.fill(scenario.one, ROCKET)
@@ -110,9 +131,7 @@ def test_rows_can_be_appended_to_or_replace_the_draft(scenario):
 
 def test_preview_reports_line_numbers_of_repeated_works(scenario):
     upload(scenario, scenario.one, "題名,年\nあ,2001\nい,\nア,2001\n".encode())
-    assert db.read(works.get_upload_preview, scenario.one, **scenario.scope(scenario.one)).repeated == (
-        (2, 4),
-    )
+    assert db.read(get_upload_preview, scenario.one, **scenario.scope(scenario.one)).repeated == ((2, 4),)
 
 
 def test_work_fields_round_trip_through_draft_and_submission(scenario):
@@ -131,9 +150,9 @@ def test_work_fields_round_trip_through_draft_and_submission(scenario):
         consent=WorkListing.withheld,
     )
     scenario.fill(scenario.one, row, MIST)
-    assert tuple(db.read(works.get_draft_works, scenario.one, **scenario.scope(scenario.one))) == (row, MIST)
+    assert tuple(db.read(get_draft_works, scenario.one, **scenario.scope(scenario.one))) == (row, MIST)
     submission = scenario.submit(scenario.one, "addressee")
-    stored = db.read(lambda s, _a: works.load_submission_rows(s, submission.id), scenario.one)
+    stored = db.read(lambda s, _a: load_submission_rows(s, submission.id), scenario.one)
     assert tuple(stored) == (row, replace(MIST, consent=WorkListing.addressee))
     assert submission.digest == rows_digest(stored)
 
@@ -145,9 +164,9 @@ def test_rows_are_searched_in_any_script_and_paged(scenario):
         *(WorkRow(f"Work {n}", reading="キリ") for n in range(1, 121)),
         WorkRow("ＡＢＣ 100%_", code="Q-7"),
     )
-    page = db.read(works.get_draft_page, scenario.one, **scenario.scope(scenario.one), page=3)
+    page = db.read(get_draft_page, scenario.one, **scenario.scope(scenario.one), page=3)
     assert (page.page, page.pages, page.found, page.rows[0].number) == (3, 3, 121, 101)
-    assert db.read(works.get_draft_page, scenario.one, **scenario.scope(scenario.one), page=99).page == 3
+    assert db.read(get_draft_page, scenario.one, **scenario.scope(scenario.one), page=99).page == 3
     for search, expected in (
         ("abc", 1),
         ("ｷﾘ", 120),
@@ -162,7 +181,7 @@ def test_rows_are_searched_in_any_script_and_paged(scenario):
         ("nothing", 0),
     ):
         assert (
-            db.read(works.get_draft_page, scenario.one, **scenario.scope(scenario.one), search=search).found
+            db.read(get_draft_page, scenario.one, **scenario.scope(scenario.one), search=search).found
             == expected
         ), search
 
@@ -172,20 +191,20 @@ def test_single_rows_are_changed_added_and_deleted(scenario):
     scenario.fill(scenario.one, MIST, ROCKET)
     scope = scenario.scope(scenario.one)
     cells = {WorkField.title_main: "霧", WorkField.kind: "映画", WorkField.published: "平成26年"}
-    assert db.run(works.save_row, scenario.one, **scope, cells=cells, number=1, shown=1) == 1
-    assert db.read(works.get_row, scenario.one, **scope, number=1).row == WorkRow(
+    assert db.run(save_row, scenario.one, **scope, cells=cells, number=1, shown=1) == 1
+    assert db.read(get_row, scenario.one, **scope, number=1).row == WorkRow(
         "霧", kind=WorkKind.film, published="2014"
     )
-    assert db.run(works.save_row, scenario.one, **scope, cells={WorkField.title_main: "New"}, shown=2) == 3
-    db.run(works.delete_row, scenario.one, **scope, number=2, shown=3)
+    assert db.run(save_row, scenario.one, **scope, cells={WorkField.title_main: "New"}, shown=2) == 3
+    db.run(delete_row, scenario.one, **scope, number=2, shown=3)
     assert draft_titles(scenario, scenario.one) == [(1, "霧"), (3, "New")]
     with pytest.raises(StaleDataError):
-        db.run(works.save_row, scenario.one, **scope, cells=cells, number=1, shown=3)
+        db.run(save_row, scenario.one, **scope, cells=cells, number=1, shown=3)
     with pytest.raises(NotFound):
-        db.run(works.save_row, scenario.one, **scope, cells=cells, number=2, shown=4)
+        db.run(save_row, scenario.one, **scope, cells=cells, number=2, shown=4)
     with pytest.raises(ValidationError) as error:
         db.run(
-            works.save_row,
+            save_row,
             scenario.one,
             **scope,
             cells={WorkField.title_main: "", WorkField.isbn: "1"},
@@ -195,7 +214,7 @@ def test_single_rows_are_changed_added_and_deleted(scenario):
     assert {p.where for p in error.value.problems} == {"title", "isbn"}
     submission = scenario.submit(scenario.one)
     assert [
-        row.title for row in db.read(lambda s, _a: works.load_submission_rows(s, submission.id), scenario.one)
+        row.title for row in db.read(lambda s, _a: load_submission_rows(s, submission.id), scenario.one)
     ] == [
         "霧",
         "New",
@@ -217,9 +236,9 @@ def test_list_can_be_submitted_returned_resubmitted_and_accepted(scenario):
         with pytest.raises(Conflict):
             change()
     with pytest.raises(ValidationError):
-        db.run(works.return_submission, scenario.staff, **scope, submission_id=first.id, reason=" ")
+        db.run(return_submission, scenario.staff, **scope, submission_id=first.id, reason=" ")
     returned = db.run(
-        works.return_submission,
+        return_submission,
         scenario.staff,
         **scope,
         submission_id=first.id,
@@ -233,24 +252,22 @@ def test_list_can_be_submitted_returned_resubmitted_and_accepted(scenario):
     scenario.fill(scenario.one, MIST, ROCKET)
     assert scenario.list(scenario.one).state is ListState.draft
     latest = db.read(
-        lambda s, _a: works.get_latest_submission(s, scenario.campaign_id, scenario.one.member_id),
+        lambda s, _a: get_latest_submission(s, scenario.campaign_id, scenario.one.member_id),
         scenario.staff,
     )
     assert (latest.id, latest.state) == (first.id, ListState.returned)  # until the next one
     second = scenario.submit(scenario.one)
     assert (second.number, second.count, scenario.list(scenario.one).reason) == (2, 2, None)
     with pytest.raises(StaleDataError):
-        db.run(works.accept_submission, scenario.staff, **scope, submission_id=first.id)
+        db.run(accept_submission, scenario.staff, **scope, submission_id=first.id)
     assert (
-        db.run(works.accept_submission, scenario.staff, **scope, submission_id=second.id).state
+        db.run(accept_submission, scenario.staff, **scope, submission_id=second.id).state
         is ListState.accepted
     )
     with pytest.raises(Conflict):
-        db.run(works.accept_submission, scenario.staff, **scope, submission_id=second.id)
-    assert [item.number for item in db.read(works.list_submission_history, scenario.one, **scope)] == [2, 1]
-    assert (
-        db.read(lambda s, _a: works.load_submission_rows(s, first.id), scenario.staff)[0].title == MIST.title
-    )
+        db.run(accept_submission, scenario.staff, **scope, submission_id=second.id)
+    assert [item.number for item in db.read(list_submission_history, scenario.one, **scope)] == [2, 1]
+    assert db.read(lambda s, _a: load_submission_rows(s, first.id), scenario.staff)[0].title == MIST.title
     assert db.read(log_kinds, scenario.staff) == [
         "works:list:filled",
         "works:list:submitted",
@@ -276,7 +293,7 @@ def test_returning_list_emails_only_users_who_can_edit_it(scenario, tmp_path):
 
     db.run(add_seats, scenario.staff)
     db.run(
-        works.return_submission,
+        return_submission,
         scenario.staff,
         **scenario.scope(scenario.one),
         submission_id=submission.id,
@@ -292,7 +309,7 @@ def test_returning_list_emails_only_users_who_can_edit_it(scenario, tmp_path):
 def test_a_returned_list_may_be_submitted_unchanged(scenario):
     first = scenario.submit_works(scenario.one, MIST)
     db.run(
-        works.return_submission,
+        return_submission,
         scenario.staff,
         **scenario.scope(scenario.one),
         submission_id=first.id,
@@ -303,7 +320,7 @@ def test_a_returned_list_may_be_submitted_unchanged(scenario):
 
 def test_submission_requires_current_version_and_matches_previewed_digest(scenario):
     scenario.fill(scenario.one, MIST)
-    digests, count = db.read(works.preview_submission_digests, scenario.one, **scenario.scope(scenario.one))
+    digests, count = db.read(preview_submission_digests, scenario.one, **scenario.scope(scenario.one))
     version = scenario.list(scenario.one).version
     scenario.fill(scenario.one, ROCKET)
     with pytest.raises(StaleDataError):
@@ -388,24 +405,24 @@ def operations(scenario, owner):
     """Return each operation on *owner*'s list, by name, as a function of the actor who attempts it."""
     scope = scenario.scope(owner)
     return {
-        "list": lambda act: db.read(works.get_works_list, act, **scope),
-        "rows": lambda act: db.read(works.get_draft_page, act, **scope),
-        "row": lambda act: db.read(works.get_row, act, **scope, number=1),
-        "all": lambda act: db.read(works.get_draft_works, act, **scope),
-        "preview": lambda act: db.read(works.get_upload_preview, act, **scope),
-        "history": lambda act: db.read(works.list_submission_history, act, **scope),
-        "claims": lambda act: db.read(works.list_visible_claims, act, **scope),
+        "list": lambda act: db.read(get_works_list, act, **scope),
+        "rows": lambda act: db.read(get_draft_page, act, **scope),
+        "row": lambda act: db.read(get_row, act, **scope, number=1),
+        "all": lambda act: db.read(get_draft_works, act, **scope),
+        "preview": lambda act: db.read(get_upload_preview, act, **scope),
+        "history": lambda act: db.read(list_submission_history, act, **scope),
+        "claims": lambda act: db.read(list_visible_claims, act, **scope),
         "upload": lambda act: db.run(
-            works.save_upload, act, **scope, file_name="x", data=CSV, result=read_works_file(CSV)
+            save_upload, act, **scope, file_name="x", data=CSV, result=read_works_file(CSV)
         ),
-        "confirm": lambda act: db.run(works.confirm_upload, act, **scope, shown="x"),
-        "discard": lambda act: db.run(works.discard_upload, act, **scope),
-        "fill": lambda act: db.run(works.replace_rows, act, **scope, rows=[MIST]),
-        "save": lambda act: db.run(works.save_row, act, **scope, cells={WorkField.title_main: "A"}, shown=1),
-        "delete": lambda act: db.run(works.delete_row, act, **scope, number=1, shown=1),
-        "submit": lambda act: db.run(works.submit_list, act, **scope, consent="public"),
-        "would": lambda act: db.read(works.preview_submission_digests, act, **scope),
-        "mark": lambda act: db.run(works.mark_joint, act, **scope, keys=[]),
+        "confirm": lambda act: db.run(confirm_upload, act, **scope, shown="x"),
+        "discard": lambda act: db.run(discard_upload, act, **scope),
+        "fill": lambda act: db.run(replace_rows, act, **scope, rows=[MIST]),
+        "save": lambda act: db.run(save_row, act, **scope, cells={WorkField.title_main: "A"}, shown=1),
+        "delete": lambda act: db.run(delete_row, act, **scope, number=1, shown=1),
+        "submit": lambda act: db.run(submit_list, act, **scope, consent="public"),
+        "would": lambda act: db.read(preview_submission_digests, act, **scope),
+        "mark": lambda act: db.run(mark_joint, act, **scope, keys=[]),
     }
 
 
@@ -453,7 +470,7 @@ def test_staff_cannot_read_or_change_a_members_draft(scenario, name):
                 roles=frozenset(Role) - {Role.system} - {Role.contributor, Role.signatory, Role.manager},
             )
         )
-    view = db.read(works.get_works_list, scenario.staff, **scenario.scope(scenario.one))
+    view = db.read(get_works_list, scenario.staff, **scenario.scope(scenario.one))
     assert (view.count, view.upload) == (0, None)
 
 
@@ -462,14 +479,14 @@ def test_a_submission_is_read_by_its_member_and_by_staff_only(scenario):
     scenario.submit_works(scenario.other, ROCKET)
     scope = scenario.scope(scenario.one)
     for act in (scenario.one, scenario.staff):
-        page = db.read(works.get_submission_page, act, **scope, submission_id=submission.id)
+        page = db.read(get_submission_page, act, **scope, submission_id=submission.id)
         assert [item.row.title for item in page.rows] == [MIST.title]
     for act in (scenario.other, scenario.asked, scenario.stranger):
         with pytest.raises(NotFound):
-            db.read(works.get_submission_page, act, **scope, submission_id=submission.id)
+            db.read(get_submission_page, act, **scope, submission_id=submission.id)
         with pytest.raises(NotFound):
             db.read(
-                works.get_submitted_rows,
+                get_submitted_rows,
                 act,
                 **{**scope, "member_id": act.member_id},
                 submission_id=submission.id,
@@ -478,19 +495,19 @@ def test_a_submission_is_read_by_its_member_and_by_staff_only(scenario):
 
 @pytest.mark.parametrize(
     "use_case",
-    [works.accept_submission, works.return_submission, works.settle_claims, works.list_work_claims],
+    [accept_submission, return_submission, settle_claims, list_work_claims],
 )
 def test_members_cannot_review_submissions_or_settle_claims(scenario, use_case):
     submission = scenario.submit_works(scenario.one, MIST)
     kw = {
-        works.accept_submission: {**scenario.scope(scenario.one), "submission_id": submission.id},
-        works.return_submission: {
+        accept_submission: {**scenario.scope(scenario.one), "submission_id": submission.id},
+        return_submission: {
             **scenario.scope(scenario.one),
             "submission_id": submission.id,
             "reason": "x",
         },
-        works.settle_claims: {"campaign_id": scenario.campaign_id, "reason": "x"},
-        works.list_work_claims: {"campaign_id": scenario.campaign_id},
+        settle_claims: {"campaign_id": scenario.campaign_id, "reason": "x"},
+        list_work_claims: {"campaign_id": scenario.campaign_id},
     }[use_case]
     with pytest.raises((Forbidden, NotFound)):
         db.run(use_case, scenario.one, **kw)

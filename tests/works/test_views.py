@@ -10,9 +10,9 @@ from flask import Flask
 
 from portal import db
 from portal.campaigns.models import Campaign
-from portal.works import service as works
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.formats.spreadsheet import read_works_file
+from portal.works.lists.uploads import discard_upload, save_upload
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
 from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
@@ -197,14 +197,14 @@ def test_no_page_shows_another_members_works(app, scenario):
     scenario.fill(scenario.one, CANARY)
     data = "題名\nカナリア Canary 2\n".encode()
     db.run(
-        works.save_upload,
+        save_upload,
         scenario.one,
         **scenario.scope(scenario.one),
         file_name="canary.csv",
         data=data,
         result=read_works_file(data),
     )
-    db.run(works.discard_upload, scenario.one, **scenario.scope(scenario.one))
+    db.run(discard_upload, scenario.one, **scenario.scope(scenario.one))
     submission = scenario.submit(scenario.one)
     scenario.fill(scenario.other, ROCKET)
     home, owner_path = f"/campaigns/{scenario.campaign_id}/works", f"members/{scenario.one.member_id}"

@@ -4,7 +4,7 @@ import tempfile
 from pathlib import Path
 
 from portal.app import create_app
-from portal.config import from_environment
+from portal.config.environment import from_environment
 from tools.surface.application import describe_application
 from tools.surface.snapshot import SNAPSHOT, save_snapshot
 

@@ -3,7 +3,7 @@
 from collections import UserDict
 from pathlib import Path
 
-from portal.config import from_environment
+from portal.config.environment import from_environment
 
 
 class _RecordingEnvironment(UserDict[str, str]):

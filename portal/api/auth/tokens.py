@@ -27,8 +27,10 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.identity import rate_limits
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.activity import account_secured_since
+from portal.identity.people.service import get_people
+from portal.members.dto import SeatView
+from portal.members.seats.service import list_person_seats, load_seat
 from portal.signoffs.requests.officer_companies import find_own_member_ids
 
 TOKEN_PREFIX: Final = "rensho_"  # noqa: S105 - a prefix, not a secret
@@ -38,7 +40,7 @@ ACCESS_TOKEN_LIFETIME: Final = timedelta(hours=1)
 """The lifetime of an OAuth access token."""
 LAST_USED_RESOLUTION: Final = timedelta(minutes=1)
 """The resolution of the last-used time, which avoids a database write on every read request."""
-_PREDATES_ACCOUNT_RESET: Final = identity.account_secured_since(ApiToken.created_by, ApiToken.created_at)
+_PREDATES_ACCOUNT_RESET: Final = account_secured_since(ApiToken.created_by, ApiToken.created_at)
 """Matches tokens that predate a credential reset, a disabling of their account or a recovery.
 
 An intruder may have created them, or their revocation may have been lost.
@@ -306,7 +308,7 @@ def _can_manage_all_tokens(act: Actor) -> bool:
 
 
 def _get_actor_seat_id(session: Session, act: Actor) -> str:
-    for seat in members.list_person_seats(session, act.person_id or ""):
+    for seat in list_person_seats(session, act.person_id or ""):
         if seat.member_id == act.member_id:
             return seat.id
     raise Forbidden
@@ -322,7 +324,7 @@ def _select_calendar_tokens(session: Session, act: Actor) -> sa.Select[ApiToken]
     )
 
 
-def _find_active_seat(session: Session, row: ApiToken, at: datetime) -> members.SeatView | None:
+def _find_active_seat(session: Session, row: ApiToken, at: datetime) -> SeatView | None:
     """Return the token's seat, or None if the token is no longer valid.
 
     That is the case if the token is revoked or expired, the seat has ended, its company has left, the
@@ -330,14 +332,14 @@ def _find_active_seat(session: Session, row: ApiToken, at: datetime) -> members.
     """
     if row.seat_id is None or row.revoked_at is not None or row.expires_at <= at:
         return None
-    seat = members.load_seat(session, row.seat_id)
+    seat = load_seat(session, row.seat_id)
     if session.scalar(sa.select(ApiToken.id).where(ApiToken.id == row.id, _PREDATES_ACCOUNT_RESET)):
         return None
     return seat if seat.ended_at is None and not (seat.rests or seat.has_left) else None
 
 
 def _build_token_view(session: Session, act: Actor, row: ApiToken) -> TokenView:
-    owner = identity.get_people(session, [row.created_by])[row.created_by].name if row.created_by else ""
+    owner = get_people(session, [row.created_by])[row.created_by].name if row.created_by else ""
     return TokenView(
         row.id,
         TokenKind(row.kind),

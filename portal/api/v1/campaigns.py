@@ -26,7 +26,10 @@ from portal.api.rest.schemas import (
 )
 from portal.api.rest.scopes import Scope
 from portal.api.rest.updates import IGNORED, UpdateModel
+from portal.campaigns import participation
 from portal.campaigns import service as campaigns
+from portal.campaigns.models import Stage
+from portal.campaigns.participation import invite_members
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
@@ -34,7 +37,8 @@ from portal.core.permissions import Permission
 from portal.evidence import service as evidence
 from portal.evidence.enclosures import EnclosedPdf, PdfVersion, prepare_enclosure
 from portal.letters.installation import Installation
-from portal.members import service as members
+from portal.members.names import OrderRule
+from portal.members.registry.service import load_members, member_names
 
 api = OperationGroup("campaigns", msg("Campaigns"))
 READ, WRITE = Scope.campaigns_read, Scope.campaigns_write
@@ -72,7 +76,7 @@ class CampaignEntry(RequestModel):
     title: LocalizedShortText
     summary: LocalizedLongText = Field(default_factory=dict)
     addressee: AddresseeEntry
-    order_rule: members.OrderRule = members.OrderRule.gojuon
+    order_rule: OrderRule = OrderRule.gojuon
     collects_works: Annotated[bool, Field(description="Whether members submit works lists.")] = True
 
     def values(self) -> dict[str, Any]:
@@ -117,7 +121,7 @@ class Campaign(ResponseModel):
 
     id: str
     title: Texts
-    stage: campaigns.Stage
+    stage: Stage
     summary: Texts
     addressee: Addressee
     order_rule: str
@@ -128,7 +132,7 @@ class Campaign(ResponseModel):
 class StageMove(RequestModel):
     """A campaign's new stage and the reason for the change."""
 
-    stage: campaigns.Stage
+    stage: Stage
     reason: Annotated[str, Field(max_length=2_000)] = ""
 
 
@@ -285,8 +289,10 @@ def move_stage(session: Session, act: Actor, campaign_id: Id, body: StageMove) -
 def list_participants(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Participant]:
     """List the invited members and their answers."""
     require_permission(act, Permission.board_read)
-    participants = campaigns.list_participants(session, campaigns.get_campaign(session, act, campaign_id).id)
-    names = members.member_names(session, [participant.member_id for participant in participants])
+    participants = participation.list_participants(
+        session, campaigns.get_campaign(session, act, campaign_id).id
+    )
+    names = member_names(session, [participant.member_id for participant in participants])
     items = (
         Participant.of(
             participant,
@@ -302,11 +308,9 @@ def list_participants(session: Session, act: Actor, campaign_id: Id, paging: Pag
 @api.route("POST /campaigns/{campaign_id}/participants", WRITE, msg("Invite members to take part"))
 def ask_members(session: Session, act: Actor, campaign_id: Id, body: Asking) -> Asked:
     """Invite members and email their users. Members that were already invited are skipped."""
-    if set(body.member_ids) - members.load_members(session, body.member_ids).keys():
+    if set(body.member_ids) - load_members(session, body.member_ids).keys():
         raise ValidationError([FieldError("member_ids", msg("Member not found."))])
-    return Asked(
-        asked=campaigns.invite_members(session, act, campaign_id=campaign_id, member_ids=body.member_ids)
-    )
+    return Asked(asked=invite_members(session, act, campaign_id=campaign_id, member_ids=body.member_ids))
 
 
 @api.route("GET /campaigns/{campaign_id}/exhibits", READ, msg("List exhibits"))

@@ -26,11 +26,14 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.correspondence import letter_email
+from portal.correspondence import dto, letter_email
 from portal.correspondence import service as correspondence
+from portal.correspondence.demand_status import Assessment
+from portal.correspondence.dto import CorrespondenceView
+from portal.correspondence.models import DeliveryChannel, DeliveryState, InquiryState
 from portal.letters.installation import Installation
 from portal.letters.record.schema import EditionKind
-from portal.members import service as members
+from portal.members.setup.settings import get_time_zone
 
 api = OperationGroup("deliveries", msg("Deliveries"))
 READ, WRITE, SEND = Scope.deliveries_read, Scope.deliveries_write, Scope.deliveries_send
@@ -40,7 +43,7 @@ _Addresses = list[Annotated[str, Field(max_length=320, examples=["legal@recipien
 class Preparing(RequestModel):
     """How a letter will be sent. `to_text` is the address on the envelope; `note` is for staff only."""
 
-    channel: correspondence.DeliveryChannel
+    channel: DeliveryChannel
     to_text: LongText
     tracking: ShortText | None = None
     note: LongText | None = None
@@ -134,7 +137,7 @@ class Assessing(RequestModel):
     """An assessment of how a response answers the demand with this number."""
 
     demand: Annotated[int, Field(ge=1, le=1_000), ACCEPT_WHOLE_FLOAT]
-    assessment: correspondence.Assessment
+    assessment: Assessment
 
 
 class Receiving(RequestModel):
@@ -163,8 +166,8 @@ class Delivery(ResponseModel):
 
     id: str
     issue_id: str
-    channel: correspondence.DeliveryChannel
-    state: correspondence.DeliveryState
+    channel: DeliveryChannel
+    state: DeliveryState
     to_text: str
     tracking: str | None
     note: str | None
@@ -199,7 +202,7 @@ class LetterResponse(ResponseModel):
     from_text: str
     summary: str
     file: Attachment | None
-    assessed: dict[int, correspondence.Assessment]
+    assessed: dict[int, Assessment]
     void_reason: Annotated[str | None, Field(description="Set if staff voided it. Lists then omit it.")] = (
         None
     )
@@ -212,7 +215,7 @@ class Demand(ResponseModel):
     number: int
     text: Texts
     deadline: date | None
-    assessment: correspondence.Assessment
+    assessment: Assessment
     answered_at: datetime | None
     overdue: bool
     current_deadline: Annotated[date | None, Field(description="As extended by any follow-up.")] = None
@@ -225,7 +228,7 @@ class Inquiry(ResponseModel):
     id: str
     campaign_id: str
     member_id: str
-    state: correspondence.InquiryState
+    state: InquiryState
     text: str
     url: str | None
     answer: str | None
@@ -236,17 +239,17 @@ class Inquiry(ResponseModel):
 
 def _load_correspondence(
     session: Session, act: Actor, campaign_id: str, house: Installation
-) -> correspondence.CorrespondenceView:
+) -> CorrespondenceView:
     today = _get_today(session, act, house)
     return correspondence.get_correspondence(session, act, campaign_id=campaign_id, today=today)
 
 
 def _get_today(session: Session, act: Actor, house: Installation) -> date:
-    return act.at.astimezone(ZoneInfo(members.get_time_zone(session, house.settings))).date()
+    return act.at.astimezone(ZoneInfo(get_time_zone(session, house.settings))).date()
 
 
-def _store_attachment(upload: Upload | None, house: Installation) -> correspondence.Attachment | None:
-    return correspondence.Attachment(upload.safe_name, house.files.put(upload.read())) if upload else None
+def _store_attachment(upload: Upload | None, house: Installation) -> dto.Attachment | None:
+    return dto.Attachment(upload.safe_name, house.files.put(upload.read())) if upload else None
 
 
 @api.route("GET /campaigns/{campaign_id}/deliveries", READ, msg("List deliveries"))
@@ -299,7 +302,7 @@ def record_delivery(
     """Record in one step that the letter was sent outside the portal. Returns 409 until it is sealed."""
     require_permission(act, Permission.delivery_record)  # Check before storing the file.
     values = body.model_dump() | {"at": body.at or act.at, "slip": _store_attachment(body.slip, house)}
-    sent = correspondence.ManualDelivery(**values)
+    sent = dto.ManualDelivery(**values)
     return Delivery.of(correspondence.record_delivery(session, act, issue_id=issue_id, sent=sent))
 
 

@@ -30,15 +30,24 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
+from portal.members.authority_rules import AuthorityKind
+from portal.members.dto import InvitationView, MemberView
+from portal.members.invitations import reminders
+from portal.members.invitations import service as invitations_service
 from portal.members.people.colleagues import MAX_COLLEAGUES, CompanyPerson, list_colleagues
 from portal.members.people.service import clean_person, replace_colleagues
 from portal.members.people.signers import get_company_signers
 from portal.members.registry import importer
+from portal.members.registry import service as registry
+from portal.members.registry.columns import MEMBERS_SCHEMA
 from portal.members.registry.membership import set_has_left
 from portal.members.registry.review import read_registry_state
 from portal.members.registry.saved_columns import get_saved_columns
+from portal.members.registry.service import get_default_country, load_member
 from portal.members.registry.updates import update_member
+from portal.members.registry.validation import MemberRow, member_row
+from portal.members.seats import service as seats
+from portal.members.seats.authority import list_claims_after
 
 api = OperationGroup("members", msg("Members and users"))
 READ, WRITE = Scope.members_read, Scope.members_write
@@ -95,7 +104,7 @@ class MemberEntry(RequestModel):
     signer_name: Annotated[str | None, IGNORED] = None
     signer_email: Annotated[str | None, IGNORED] = None
 
-    def row(self, default_country: str = "JP") -> members.MemberRow:
+    def row(self, default_country: str = "JP") -> MemberRow:
         """Convert the entry to a registry row."""
         cells = {
             "slug": self.code,
@@ -104,7 +113,7 @@ class MemberEntry(RequestModel):
             "name_kana": self.reading,
             "country": self.country,
         }
-        return members.member_row(
+        return member_row(
             self.model_dump(exclude={"weight", "colleagues", "has_left"}) | cells,
             weight=self.weight,
             default_country=default_country,
@@ -236,7 +245,7 @@ class Authority(ResponseModel):
     seat_id: str
     member_id: str | None
     person_name: str
-    kind: members.AuthorityKind
+    kind: AuthorityKind
     words: str
     document_date: date | None
     valid_until: datetime | None
@@ -266,7 +275,7 @@ class Invitation(ResponseModel):
     undelivered: bool
 
 
-def _serialize_members(session: Session, views: Sequence[members.MemberView]) -> list[Member]:
+def _serialize_members(session: Session, views: Sequence[MemberView]) -> list[Member]:
     ids = [views[0].id] if len(views) == 1 else None
     colleagues, signers = list_colleagues(session, ids), get_company_signers(session, ids)
     nobody = CompanyPerson("")
@@ -282,7 +291,7 @@ def _serialize_members(session: Session, views: Sequence[members.MemberView]) ->
     ]
 
 
-def _serialize_member(session: Session, view: members.MemberView) -> Member:
+def _serialize_member(session: Session, view: MemberView) -> Member:
     return _serialize_members(session, [view])[0]
 
 
@@ -296,23 +305,23 @@ def _read_colleagues(entries: Iterable[ColleagueEntry]) -> list[CompanyPerson]:
 def _store_membership(session: Session, act: Actor, member_id: str, body: MemberEntry) -> Member:
     if body.has_left is not None:
         set_has_left(session, act, member_ids=[member_id], has_left=body.has_left)
-    return _serialize_member(session, members.load_member(session, member_id))
+    return _serialize_member(session, load_member(session, member_id))
 
 
-def _plan_import(session: Session, act: Actor, body: RegistryFile) -> members.ImportPlan:
-    choices = body.options.to_choices(members.MEMBERS_SCHEMA)
-    return members.plan_import(session, act, data=body.file.read(), choices=choices)
+def _plan_import(session: Session, act: Actor, body: RegistryFile) -> importer.ImportPlan:
+    choices = body.options.to_choices(MEMBERS_SCHEMA)
+    return importer.plan_import(session, act, data=body.file.read(), choices=choices)
 
 
 class _PreparedImport(NamedTuple):
     """A plan, which holds for as long as `_read_import_state` returns ``state``."""
 
     state: object
-    plan: members.ImportPlan
+    plan: importer.ImportPlan
 
 
 def _read_import_state(session: Session, act: Actor) -> object:
-    return read_registry_state(session, act), get_saved_columns(session, members.MEMBERS_SCHEMA.name)
+    return read_registry_state(session, act), get_saved_columns(session, MEMBERS_SCHEMA.name)
 
 
 def _prepare_import(act: Actor, body: RegistryImport) -> _PreparedImport:
@@ -341,25 +350,25 @@ def _serialize_line(
 def _list_seat_models(session: Session, act: Actor, member_id: str | None) -> list[Seat]:
     return [
         Seat.of(seat, roles=sorted(seat.roles))
-        for seat in members.list_seats(session, act, member_id=member_id)
+        for seat in seats.list_seats(session, act, member_id=member_id)
     ]
 
 
-def _serialize_invitation(view: members.InvitationView) -> Invitation:
+def _serialize_invitation(view: InvitationView) -> Invitation:
     return Invitation.of(view, roles=sorted(view.roles))
 
 
 @api.route("GET /members", READ, msg("List members"))
 def list_members(session: Session, act: Actor, paging: Paging) -> Page[Member]:
     """List the members, excluding those that have left."""
-    return paging.page(_serialize_members(session, members.list_members(session, act)))
+    return paging.page(_serialize_members(session, registry.list_members(session, act)))
 
 
 @api.route("POST /members", WRITE, msg("Create a member"), creates="/members/{id}")
 def create_member(session: Session, act: Actor, body: MemberEntry) -> Member:
     """Create a member. Returns 409 if another member has the same code, corporate number or LEI."""
-    row = body.row(members.get_default_country(session))
-    view = members.create_member(session, act, row=row)
+    row = body.row(get_default_country(session))
+    view = registry.create_member(session, act, row=row)
     if people := _read_colleagues(body.colleagues or ()):
         replace_colleagues(session, act, member_id=view.id, people=people, contact_email=row.contact_email)
     return _store_membership(session, act, view.id, body)
@@ -368,7 +377,7 @@ def create_member(session: Session, act: Actor, body: MemberEntry) -> Member:
 @api.route("GET /members/{member_id}", READ, msg("Get a member"))
 def get_member(session: Session, act: Actor, member_id: Id) -> Member:
     """Return a member, even if it has left."""
-    return _serialize_member(session, members.get_member(session, act, member_id=member_id))
+    return _serialize_member(session, registry.get_member(session, act, member_id=member_id))
 
 
 @api.route("PUT /members/{member_id}", WRITE, msg("Update a member"))
@@ -380,7 +389,7 @@ def edit_member(session: Session, act: Actor, member_id: Id, body: MemberChange,
     it. Another `contact_name` returns 422 if a stored `contact_email` or `contact_title` is omitted.
     A new contact becomes the signer. Repeating or correcting the contact keeps an appointed signer.
     """
-    view = members.get_member(session, act, member_id=member_id)
+    view = registry.get_member(session, act, member_id=member_id)
     current = _serialize_member(session, view)
     if_match.require(current)
     stored = current.model_dump(mode="json", exclude={"colleagues"})
@@ -429,7 +438,7 @@ def import_registry(
         plan = prepared.plan
     else:  # A change to a member that is not in the file must not fail the import.
         plan = _plan_import(session, act, body)
-    imported = members.apply_import(session, act, plan=plan, shown=body.digest)
+    imported = importer.apply_import(session, act, plan=plan, shown=body.digest)
     return Imported(
         members=_serialize_members(session, imported),
         report=serialize_report(plan.report, act.language),
@@ -439,7 +448,7 @@ def import_registry(
 @api.route("GET /members/{member_id}/seats", READ, msg("List a member’s users"))
 def list_seats(session: Session, act: Actor, member_id: Id, paging: Paging) -> Page[Seat]:
     """List a member's users, excluding those whose seats have ended."""
-    members.get_member(session, act, member_id=member_id)
+    registry.get_member(session, act, member_id=member_id)
     return paging.page(_list_seat_models(session, act, member_id))
 
 
@@ -460,7 +469,7 @@ def list_authorities(session: Session, act: Actor, paging: Paging) -> Page[Autho
             person_name=claim.seat.person_name,
             **vars(claim.basis),
         )
-        for claim in members.list_claims_after(session, act, after=paging.cursor, limit=paging.limit + 1)
+        for claim in list_claims_after(session, act, after=paging.cursor, limit=paging.limit + 1)
     ]
     return paging.build_page(authorities, lambda claim: claim.id)
 
@@ -468,8 +477,8 @@ def list_authorities(session: Session, act: Actor, paging: Paging) -> Page[Autho
 @api.route("GET /members/{member_id}/invitations", READ, msg("List a member’s invitations"))
 def list_invitations(session: Session, act: Actor, member_id: Id, paging: Paging) -> Page[Invitation]:
     """List a member's invitations, excluding revoked ones."""
-    members.get_member(session, act, member_id=member_id)
-    invitations = members.list_invitations(session, act, member_id=member_id)
+    registry.get_member(session, act, member_id=member_id)
+    invitations = invitations_service.list_invitations(session, act, member_id=member_id)
     return paging.page(
         _serialize_invitation(invitation) for invitation in invitations if invitation.state != "revoked"
     )
@@ -478,7 +487,7 @@ def list_invitations(session: Session, act: Actor, member_id: Id, paging: Paging
 @api.route("GET /invitations/{invitation_id}", READ, msg("Get an invitation"))
 def get_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitation:
     """Return an invitation. Returns 404 once it has been revoked."""
-    view, *_earlier = members.get_invitation(session, act, invitation_id=invitation_id)
+    view, *_earlier = reminders.get_invitation(session, act, invitation_id=invitation_id)
     if view.state == "revoked":
         raise NotFound
     return _serialize_invitation(view)
@@ -488,11 +497,13 @@ def get_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitatio
 def resend_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitation:
     """Resend the invitation with a new link. The old link stops working."""
     get_invitation(session, act, invitation_id)
-    return _serialize_invitation(members.resend_invitation(session, act, invitation_id=invitation_id))
+    return _serialize_invitation(
+        invitations_service.resend_invitation(session, act, invitation_id=invitation_id)
+    )
 
 
 @api.route("DELETE /invitations/{invitation_id}", WRITE, msg("Revoke an invitation"))
 def revoke_invitation(session: Session, act: Actor, invitation_id: Id) -> None:
     """Revoke an invitation. Returns 409 if it has already been answered."""
     get_invitation(session, act, invitation_id)
-    members.revoke_invitation(session, act, invitation_id=invitation_id)
+    invitations_service.revoke_invitation(session, act, invitation_id=invitation_id)

@@ -31,7 +31,9 @@ from portal.letters.installation import Installation
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import narrow_signatures
-from portal.signoffs.rounds import reminders, reopening
+from portal.signoffs.dto import RoundView, SignoffView
+from portal.signoffs.models import Visibility
+from portal.signoffs.rounds import closing, extension, opening, reminders, reopening
 from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.rounds.outstanding import list_withdrawn_ids
 from portal.signoffs.rounds.readiness import SealFacts
@@ -58,7 +60,7 @@ class Opening(RequestModel):
         ),
     ]
     deadline: Instant
-    visibility: signoffs.Visibility = signoffs.Visibility.nothing
+    visibility: Visibility = Visibility.nothing
     officers_needed: Annotated[int, Field(ge=1, le=20), ACCEPT_WHOLE_FLOAT] = 1
     accept_typed_signatories: Annotated[
         bool,
@@ -104,7 +106,7 @@ class Round(ResponseModel):
     joint_issuers: Annotated[
         list[str], Field(description="The member IDs of the joint issuers. `rule` requires each to sign.")
     ] = Field(default_factory=list)
-    visibility: signoffs.Visibility
+    visibility: Visibility
     opened_at: datetime
     deadline: datetime
     is_paused: Annotated[
@@ -186,7 +188,7 @@ class Reminded(ResponseModel):
     sent: int
 
 
-def _serialize_round(view: signoffs.RoundView) -> Round:
+def _serialize_round(view: RoundView) -> Round:
     return Round.of(
         view,
         joint_issuers=list_issuer_ids(view.frame),
@@ -194,7 +196,7 @@ def _serialize_round(view: signoffs.RoundView) -> Round:
     )
 
 
-def list_text_notices(session: Session, act: Actor, view: signoffs.RoundView) -> list[Notice]:
+def list_text_notices(session: Session, act: Actor, view: RoundView) -> list[Notice]:
     """Return a notice for each language in which signatories seem to be typed into the round's text."""
     return [
         Notice(code=item.code, message=item.sentence.render(act.language), count=1, examples=[])
@@ -202,7 +204,7 @@ def list_text_notices(session: Session, act: Actor, view: signoffs.RoundView) ->
     ]
 
 
-def _serialize_answer(signoff: signoffs.SignoffView | None) -> dict[str, object]:
+def _serialize_answer(signoff: SignoffView | None) -> dict[str, object]:
     return {
         "decision": signoff and signoff.decision,
         "naming": signoff and signoff.consents and signoff.consents.naming,
@@ -238,7 +240,7 @@ def open_round(
     letter_id = drafting.get_revision(session, act, revision_id=revision_id).letter_id
     sealer = house.current().sealer
     seal = SealFacts(sealer.not_after, sealer.problem(act.at), sealer.limitation)
-    view = signoffs.open_round(session, act, letter_id=letter_id, seal=seal, **body.model_dump())
+    view = opening.open_round(session, act, letter_id=letter_id, seal=seal, **body.model_dump())
     # Checked under the letter's lock; the error rolls the new round back.
     if view.revision_id != revision_id:
         raise StaleDataError(msg("You can only open a vote on the latest revision."))
@@ -257,14 +259,14 @@ def extend_round(session: Session, act: Actor, round_id: Id, body: Extending, if
     current = get_round(session, act, round_id)
     if_match.require(current)
     return _serialize_round(
-        signoffs.extend_round(session, act, round_id=round_id, shown=current.deadline, **body.model_dump())
+        extension.extend_round(session, act, round_id=round_id, shown=current.deadline, **body.model_dump())
     )
 
 
 @api.route("GET /rounds/{round_id}/quorum", READ, msg("Get a vote’s tally"))
 def get_quorum(session: Session, act: Actor, round_id: Id) -> Quorum:
     """Return the current tally, or the final one if the vote lapsed or was cancelled."""
-    verdict = signoffs.get_verdict(session, round_id, _get_tally_time(session, act, round_id))
+    verdict = tally.get_verdict(session, round_id, _get_tally_time(session, act, round_id))
     missing = [message.render(act.language) for message in verdict.missing]
     return Quorum.of(verdict.tally, reached=verdict.reached, certain=verdict.is_certain, missing=missing)
 
@@ -306,7 +308,7 @@ def remind_round(session: Session, act: Actor, round_id: Id) -> Reminded:
 @api.route("POST /rounds/{round_id}/close", WRITE, msg("Close a vote and declare it passed"))
 def close_round(session: Session, act: Actor, round_id: Id) -> Round:
     """Close the vote as passed. Returns 409 unless the quorum is met and certain to remain met."""
-    return _serialize_round(signoffs.close_round(session, act, round_id=round_id))
+    return _serialize_round(closing.close_round(session, act, round_id=round_id))
 
 
 @api.route("POST /rounds/{round_id}/reopen", WRITE, msg("Reopen signing"))
@@ -318,4 +320,4 @@ def reopen_round(session: Session, act: Actor, round_id: Id, body: _Reopening) -
 @api.route("POST /rounds/{round_id}/cancel", WRITE, msg("Cancel a vote"))
 def cancel_round(session: Session, act: Actor, round_id: Id, body: Reason) -> Round:
     """Cancel the vote and notify everyone on the roll."""
-    return _serialize_round(signoffs.cancel_round(session, act, round_id=round_id, reason=body.reason))
+    return _serialize_round(closing.cancel_round(session, act, round_id=round_id, reason=body.reason))

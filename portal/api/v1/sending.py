@@ -31,8 +31,9 @@ from portal.drafting.imports.addressees import detect_addressee
 from portal.drafting.imports.reader import ImportedLetter
 from portal.letters.installation import Installation
 from portal.sending import service as sending
+from portal.sending.drafts import create_letter
 from portal.sending.matching import Match, match_signers
-from portal.sending.signers import MAX_SIGNERS
+from portal.sending.signers import MAX_SIGNERS, Signer
 from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.readiness import SealFacts
@@ -51,11 +52,9 @@ class SignerEntry(RequestModel):
     ] = ""
     email: Annotated[str, Field(max_length=320)]
 
-    def to_signer(self, place: str = "") -> sending.Signer:
+    def to_signer(self, place: str = "") -> Signer:
         """Return the signer. *place* locates it in errors."""
-        return sending.Signer(
-            self.company.strip(), self.name.strip(), self.email.strip(), self.member_id, place
-        )
+        return Signer(self.company.strip(), self.name.strip(), self.email.strip(), self.member_id, place)
 
 
 class ListedSigner(SignerEntry):
@@ -167,7 +166,7 @@ def _get_or_create_letter(
     if body.addressee is None and is_statement(addressee):
         message = msg("No recipient was found in the letter. Specify one, or a statement, in “addressee”.")
         raise ValidationError([FieldError("addressee", message)])
-    return sending.create_letter(
+    return create_letter(
         session,
         act,
         addressee=addressee,

@@ -10,11 +10,17 @@ from portal.api.rest.operations import OperationGroup
 from portal.api.rest.schemas import Counting, Id, Page, Paging, Reason, ResponseModel
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
+from portal.campaigns.works_setting import require_collects_works
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.works import service as works
+from portal.works.claims.service import list_work_claims
+from portal.works.dto import NumberedRow, WorkClaim
+from portal.works.fields.work import WorkKind
+from portal.works.submissions import review
+from portal.works.submissions.latest import get_latest_submissions
+from portal.works.submissions.service import get_submission_scope, get_submitted_range
 
 api = OperationGroup("works", msg("Works lists"))
 READ, WRITE = Scope.works_read, Scope.works_write
@@ -58,7 +64,7 @@ class Work(ResponseModel):
     creators: Annotated[list[str], Field(description="Authors, artists or directors.")] = Field(
         default_factory=list
     )
-    kind: works.WorkKind
+    kind: WorkKind
     published: str
     identifiers: list[Identifier]
     co_owners: list[str]
@@ -87,7 +93,7 @@ class Claim(ResponseModel):
     reason: str | None
 
 
-def _serialize_claim(claim: works.WorkClaim, campaign_id: str) -> Claim:
+def _serialize_claim(claim: WorkClaim, campaign_id: str) -> Claim:
     titles, claim_id = [row.title for row in claim.rows.values()], digest_of([campaign_id, claim.key])[-32:]
     return Claim.of(
         claim,
@@ -99,7 +105,7 @@ def _serialize_claim(claim: works.WorkClaim, campaign_id: str) -> Claim:
     )
 
 
-def _serialize_work(numbered_row: works.NumberedRow) -> Work:
+def _serialize_work(numbered_row: NumberedRow) -> Work:
     co_owners, details = (
         [str(owner) for owner in numbered_row.row.co_owners],
         numbered_row.row.as_json().get("details", {}),
@@ -111,15 +117,15 @@ def _serialize_work(numbered_row: works.NumberedRow) -> Work:
 def list_submissions(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Submission]:
     """List each member's latest submission."""
     require_permission(act, Permission.board_read)
-    campaigns.require_collects_works(session, campaigns.get_campaign(session, act, campaign_id).id)
-    latest = works.get_latest_submissions(session, campaign_id)
+    require_collects_works(session, campaigns.get_campaign(session, act, campaign_id).id)
+    latest = get_latest_submissions(session, campaign_id)
     return paging.page(map(Submission.of, latest.values()))
 
 
 @api.route("GET /submissions/{submission_id}/works", READ, msg("List the entries in a works list"))
 def list_works(session: Session, act: Actor, submission_id: Id, paging: Counting) -> Page[Work]:
     """List a submission's works, ordered by number."""
-    rows = works.get_submitted_range(
+    rows = get_submitted_range(
         session, act, submission_id=submission_id, first=paging.first_number, limit=paging.limit + 1
     )
     return paging.build_page([_serialize_work(work) for work in rows], lambda work: str(work.number))
@@ -129,22 +135,22 @@ def list_works(session: Session, act: Actor, submission_id: Id, paging: Counting
 def accept_submission(session: Session, act: Actor, submission_id: Id) -> Submission:
     """Accept a submission. Returns 409 if the member has submitted a newer one."""
     return Submission.of(
-        works.accept_submission(session, act, **works.get_submission_scope(session, act, submission_id))
+        review.accept_submission(session, act, **get_submission_scope(session, act, submission_id))
     )
 
 
 @api.route("POST /submissions/{submission_id}/return", WRITE, msg("Return a works list"))
 def return_submission(session: Session, act: Actor, submission_id: Id, body: Reason) -> Submission:
     """Return a submission to the member, who is notified by email and can edit the list again."""
-    target = works.get_submission_scope(session, act, submission_id)
-    return Submission.of(works.return_submission(session, act, reason=body.reason, **target))
+    target = get_submission_scope(session, act, submission_id)
+    return Submission.of(review.return_submission(session, act, reason=body.reason, **target))
 
 
 @api.route("GET /campaigns/{campaign_id}/claims", READ, msg("List works claimed by more than one member"))
 def list_claims(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Claim]:
     """List the works that several members claim. An unresolved claim does not change a new letter."""
-    campaign_claims = works.list_work_claims(
+    campaign_claims = list_work_claims(
         session, act, campaign_id=campaigns.get_campaign(session, act, campaign_id).id
     )
-    campaigns.require_collects_works(session, campaign_id)
+    require_collects_works(session, campaign_id)
     return paging.page(_serialize_claim(claim, campaign_id) for claim in campaign_claims)

@@ -27,7 +27,9 @@ from portal.letters.bundles import archive
 from portal.letters.bundles import tasks as bundle_tasks
 from portal.letters.dto import IssueView
 from portal.letters.installation import Installation
-from portal.members import service as members
+from portal.members.registry.service import get_association
+from portal.members.seats.authority import get_claim
+from portal.members.setup.settings import get_time_zone
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.dto import SignoffView
@@ -37,15 +39,8 @@ from portal.signoffs.receipts.pdf import render_receipt_pdf
 from portal.signoffs.rounds.deferral import get_deferrals
 from portal.signoffs.rounds.queries import list_letter_rounds
 from portal.tasks import service as tasks
-from portal.tasks.service import (
-    NextLink,
-    ProgressUnit,
-    TaskFile,
-    TaskHandler,
-    TaskProgress,
-    TaskResult,
-    TaskStep,
-)
+from portal.tasks.dto import NextLink, ProgressUnit, TaskFile, TaskStep
+from portal.tasks.runner import TaskHandler, TaskProgress, TaskResult
 
 CASE_FILE_TASK: Final = "correspondence.case_file"
 
@@ -100,7 +95,7 @@ def _collect_files(
     session: Session, act: Actor, *, campaign_id: str, house: Installation
 ) -> dict[str, bundle_tasks.Fetch]:
     require_permission(act, Permission.record_read)
-    zone = members.get_time_zone(session, house.settings)
+    zone = get_time_zone(session, house.settings)
     chronology = get_chronology(session, act, campaign_id=campaign_id, zone=zone)
     paths: dict[str, bundle_tasks.Fetch] = {}
     answers = []
@@ -159,7 +154,7 @@ def _collect_files(
     attachments = _name_attachments((*chronology.events, *answers), chronology.zone, act.language)
     paths |= {path: partial(house.files.get, digest) for digest, path in attachments.items()}
     status = list(_iter_status(session, act, chronology))
-    languages = LANGUAGES if members.get_association(session).uses_japanese else ("en",)
+    languages = LANGUAGES if get_association(session).uses_japanese else ("en",)
     for language in languages:
         lines = [
             *_format_events(chronology.events, attachments, chronology.zone, language),
@@ -209,7 +204,7 @@ def _describe_answer(
     elif signoff.recorded:
         omission = msg("Your role cannot export this answer’s evidence. Ask a letter manager or counsel.")
     if (authority := signoff.act["evidence"].get("authority_record")) and authority.get("evidence"):
-        claim = members.get_claim(session, act, claim_id=authority["id"])
+        claim = get_claim(session, act, claim_id=authority["id"])
         files += [Attachment(file.name, file.sha256) for file in claim.evidence]
     label = msg("Signature voided by staff") if signoff.voided else ANSWER_LABELS[signoff.decision]
     if signoff.approves and signoff.member_id in get_deferrals(session, signoff.round_id):

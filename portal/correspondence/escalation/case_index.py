@@ -15,7 +15,7 @@ from portal.evidence import service as evidence
 from portal.letters.bundles import archive
 from portal.letters.dto import IssueView
 from portal.letters.record.redaction import is_exhibit_withheld
-from portal.members import service as members
+from portal.members.registry.service import get_association, member_names
 from portal.works.formats.spreadsheet_export import write_safe_csv
 
 _MAX_NAME_LENGTH: Final = 60
@@ -100,8 +100,8 @@ def write_exhibit_list(
 ) -> bytes:
     """Return a CSV table of the exhibits whose files are among *paths*, which the actor may thus read."""
     exhibits = evidence.load_exhibits(session, campaign_id, include_removed=True)
-    names = members.member_names(session, {one.offered_by for one in exhibits if one.offered_by})
-    association = members.get_association(session).names
+    names = member_names(session, {one.offered_by for one in exhibits if one.offered_by})
+    association = get_association(session).names
     rows: list[list[str | int]] = [[heading.render(act.language) for heading in _EXHIBIT_HEADINGS]]
     for exhibit in exhibits:
         name = get_exhibit_path(exhibit)

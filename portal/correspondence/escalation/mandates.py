@@ -18,6 +18,8 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import list_participants
+from portal.campaigns.works_setting import require_collects_works
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of, hash_token
 from portal.core.errors import Conflict, StaleDataError
@@ -28,8 +30,8 @@ from portal.correspondence.models import NegotiationMandate, NegotiationOpinion
 from portal.correspondence.signatories import list_signatory_members
 from portal.correspondence.visibility import may_pursue_case, require_participant
 from portal.identity.people.service import get_people
-from portal.members import service as members
 from portal.members.member_merge import list_company_ids, map_merged_ids
+from portal.members.registry.service import roll_members
 from portal.signoffs.receipts.document import build_actor_evidence, format_evidence_time
 from portal.signoffs.requests.former_signers import require_not_replaced
 from portal.signoffs.requests.grants import declare_for_action
@@ -92,7 +94,7 @@ def set_mandate(
     require_permission(act, Permission.mandate_give, about=step_up_binding(campaign_id, str(given)))
     campaigns.lock_campaign(session, campaign_id)
     if given:  # The mandate is for negotiating a licence of the listed works.
-        campaigns.require_collects_works(session, campaign_id)
+        require_collects_works(session, campaign_id)
     if (get_mandate_time(session, act, campaign_id=campaign_id) is not None) == given:
         return
     if given and not may_pursue_case(session, act, campaign_id):
@@ -130,7 +132,7 @@ def list_mandate_records(session: Session, act: Actor, *, campaign_id: str) -> l
     """Return every grant and revocation as JSON, oldest first. Those from before 0.4 have no evidence."""
     require_permission(act, Permission.record_read)
     rows = _list_rows(session, campaign_id)
-    companies = members.roll_members(session, [row.member_id for row in rows])
+    companies = roll_members(session, [row.member_id for row in rows])
     return [
         {
             "number": row.number,
@@ -184,7 +186,7 @@ def request_mandates(session: Session, act: Actor, *, campaign_id: str) -> int:
     """Email the signatory members that have neither been asked nor given a mandate. Return their number."""
     require_permission(act, Permission.campaign_edit)
     campaigns.lock_campaign(session, campaign_id)
-    campaigns.require_collects_works(session, campaign_id)
+    require_collects_works(session, campaign_id)
     if campaigns.load_campaign(session, campaign_id).is_statement:
         raise Conflict(msg("This is a statement. It has no recipient."))
     ids = [member_id for member_id, asked in list_awaited_members(session, campaign_id).items() if not asked]
@@ -220,11 +222,11 @@ def get_negotiation_clearance(session: Session, act: Actor, *, campaign_id: str)
     require_permission(act, Permission.board_read)
     joined_ids = {
         participant.member_id
-        for participant in campaigns.list_participants(session, campaign_id)
+        for participant in list_participants(session, campaign_id)
         if participant.state == "joined"
     }
     ids = sorted(joined_ids & _get_active_mandates(session, campaign_id).keys())
-    names, circle = tuple(member.names for member in members.roll_members(session, ids)), digest_of(ids)
+    names, circle = tuple(member.names for member in roll_members(session, ids)), digest_of(ids)
     query = (
         sa.select(NegotiationOpinion)
         .where(NegotiationOpinion.campaign_id == campaign_id)

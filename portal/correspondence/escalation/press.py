@@ -28,7 +28,8 @@ from portal.letters.dto import IssueView, PublicLetterPage
 from portal.letters.installation import Installation
 from portal.letters.press_text import PressText, drop_withheld_lines, find_press_text
 from portal.letters.register.addenda import LetterAddenda
-from portal.members import service as members
+from portal.members.registry.service import find_association
+from portal.members.setup.settings import get_time_zone
 
 
 def build_public_case(page: PublicLetterPage) -> documents.EscalationCase:
@@ -146,7 +147,7 @@ def load_press_text(session: Session, page: PublicLetterPage, draft: PressText |
 
 def find_contact(session: Session) -> str | None:
     """Return the association's current email address, or None before it is set up."""
-    association = members.find_association(session, None)
+    association = find_association(session, None)
     return association.contact if association else None
 
 
@@ -250,7 +251,7 @@ def build_press_kit(
         names = "".join(
             f"{get_localized_text(supporter, language)}\n" for supporter in page.sequel.signatory_names
         )
-        notice = _format_embargo_line(page, language, members.get_time_zone(session, house.settings))
+        notice = _format_embargo_line(page, language, get_time_zone(session, house.settings))
         if content := notice + (
             documents.render_document_text(statement, language) if text.is_public else ""
         ):

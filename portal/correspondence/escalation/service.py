@@ -10,6 +10,7 @@ from sqlalchemy.orm import Session
 from portal.campaigns import service as campaigns
 from portal.campaigns import sharing
 from portal.campaigns.recipients import is_same_or_respelled
+from portal.campaigns.works_setting import require_collects_works
 from portal.config.settings import Settings
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
@@ -32,7 +33,7 @@ from portal.evidence.service import load_exhibits
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.letters.register.case_names import list_removed_names
-from portal.members import service as members
+from portal.members.registry.service import get_association
 
 OMISSION = msg("(A passage is omitted because it mentions a name or work that is not public.)")
 IN_PROGRESS_MESSAGE = msg(
@@ -64,7 +65,7 @@ def build_escalation_draft(
         case EscalationStep.statement:
             return _omit_withheld(session, act, issue, documents.build_public_statement(case), keep=keep)
         case EscalationStep.terms:
-            campaigns.require_collects_works(session, issue.campaign_id)  # A licence covers listed works.
+            require_collects_works(session, issue.campaign_id)  # A licence covers listed works.
             clearance = mandates.get_negotiation_clearance(session, act, campaign_id=issue.campaign_id)
             if clearance.unavailable_reason is not None:
                 raise Conflict(clearance.unavailable_reason)
@@ -116,7 +117,7 @@ def _load_case(
     case = _load_letter(session, act, issue_id)
     issue = service.get_correspondence_issue(session, act, issue_id=issue_id)
     letters.require_in_force(issue)
-    zone = zone or members.get_association(session).settings.get("timezone") or Settings.timezone
+    zone = zone or get_association(session).settings.get("timezone") or Settings.timezone
     chronology = get_chronology(session, act, campaign_id=issue.campaign_id, zone=zone, today=today)
     view = limit_to_recipient(chronology.view, issue, today)
     own = {entry.issue.id for entry in view.issues}

@@ -13,10 +13,9 @@ from portal import db
 from portal.campaigns.sharing import is_hidden
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
-from portal.correspondence.dto import DeliveryView, ResponseView
+from portal.correspondence.dto import Attachment, DeliveryView, ResponseView
 from portal.correspondence.labels import DELIVERY_LABELS
 from portal.correspondence.models import DeliveryState, InquiryState
-from portal.correspondence.service import Attachment
 from portal.letters.register.queries import get_issue_row
 from portal.web.hooks import get_hooks
 from portal.web.installation import current_installation

@@ -13,6 +13,7 @@ from portal.core.errors import Conflict, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.correspondence import case_demands, chronology, entries, forms, service, text_review
+from portal.correspondence.dto import ResponseView
 from portal.correspondence.models import MemberAccess
 from portal.correspondence.views.base import (
     STATE_LABELS,
@@ -23,7 +24,7 @@ from portal.correspondence.views.base import (
     send_attachment,
     store_upload,
 )
-from portal.correspondence.visibility import get_member_access
+from portal.correspondence.visibility import get_member_access, set_member_access
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.hooks import get_hooks
@@ -71,7 +72,7 @@ def sight(campaign_id: str) -> ResponseReturnValue:
     if not form.validate_on_submit():
         raise ValidationError([], msg("Select what members can see."))
     db.run(
-        service.set_member_access,
+        set_member_access,
         current_actor(),
         campaign_id=campaign_id,
         sight=MemberAccess(form.sight.data),
@@ -119,7 +120,7 @@ def respond(issue_id: str) -> ResponseReturnValue:
     return page, form.status_code
 
 
-def _to_form_data(old: service.ResponseView) -> dict[str, Any]:
+def _to_form_data(old: ResponseView) -> dict[str, Any]:
     return {
         "received_at": old.received_at.astimezone(get_user_timezone()),
         "from_text": old.from_text,

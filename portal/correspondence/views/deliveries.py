@@ -14,6 +14,7 @@ from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.letter.recipient_lines import join_address_blocks, list_recipient_blocks
 from portal.core.permissions import Permission
 from portal.correspondence import forms, labels, letter_email, service
+from portal.correspondence.dto import DeliveryView, IssueCorrespondence, ManualDelivery
 from portal.correspondence.edition_files import EditionFile, list_edition_files
 from portal.correspondence.models import DeliveryChannel, DeliveryState
 from portal.correspondence.note_edits import carry_note_edits
@@ -27,7 +28,7 @@ from portal.correspondence.views.base import (
     send_attachment,
     store_upload,
 )
-from portal.identity import service as identity
+from portal.identity.people.service import get_people
 from portal.letters.dto import IssueView
 from portal.letters.record.schema import EditionKind
 from portal.letters.register.case_names import list_removed_ids
@@ -42,7 +43,7 @@ from portal.web.unsent_forms import load_form, store_form
 
 
 @bp.app_template_global()
-def describe_delivery(view: service.DeliveryView) -> dict[str, object]:
+def describe_delivery(view: DeliveryView) -> dict[str, object]:
     """Return a delivery's ``method``, its ``state`` with a ``tone``, and its ``note``, for display."""
     if view.is_outcome_unknown:
         method = forms.CHANNEL_LABELS[view.channel]
@@ -61,7 +62,7 @@ def describe_delivery(view: service.DeliveryView) -> dict[str, object]:
 
 
 @bp.app_template_global()
-def get_letter_deliveries(issue_id: str) -> service.IssueCorrespondence:
+def get_letter_deliveries(issue_id: str) -> IssueCorrespondence:
     """Return a letter with its deliveries, for ``correspondence/issued.html``."""
     return db.read(
         service.get_issue_correspondence, current_actor(), issue_id=issue_id, today=get_association_date()
@@ -195,7 +196,7 @@ def _format_addressee(issue: IssueView) -> str:
 
 
 def _save_delivery(issue: IssueView, form: forms.DeliveryForm) -> ResponseReturnValue:
-    sent = service.ManualDelivery(
+    sent = ManualDelivery(
         channel=DeliveryChannel(form.channel.data),
         to_text=form.to_text.data,
         note=form.note.data,
@@ -227,7 +228,7 @@ def _render_delivery_page(
     issue = db.read(
         service.get_correspondence_issue, current_actor(), issue_id=view.issue_id, for_delivery=True
     )
-    senders = db.fetch(identity.get_people, filter(None, [view.dispatched_by]))
+    senders = db.fetch(get_people, filter(None, [view.dispatched_by]))
     now = current_actor().at.astimezone(get_user_timezone())
     submitted = [form for form in (dispatch_form, confirm_form, fail_form) if form is not None]
     page = render_template(

@@ -7,6 +7,7 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import has_joined
 from portal.campaigns.sharing import list_strings
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
@@ -143,7 +144,7 @@ def _link_opens_case() -> bool:
         act.grant is not None
         and db.read(has_signer_link, act)
         and db.fetch(is_in_scope, act.grant, "correspondence.index", {})
-        and db.fetch(campaigns.has_joined, act.grant.campaign_id, act.member_id)
+        and db.fetch(has_joined, act.grant.campaign_id, act.member_id)
         and not db.fetch(campaigns.load_campaign, act.grant.campaign_id).is_statement
     )
 

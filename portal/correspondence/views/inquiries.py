@@ -10,8 +10,15 @@ from portal.campaigns.sharing import find_secret_term
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
-from portal.correspondence import forms, service
-from portal.correspondence.inquiries import require_inquirer
+from portal.correspondence import forms
+from portal.correspondence.inquiries import (
+    answer_inquiry,
+    forward_inquiry,
+    get_inquiry,
+    get_inquiry_exhibits,
+    raise_inquiry,
+    require_inquirer,
+)
 from portal.correspondence.signatories import find_naming, list_signatory_members
 from portal.correspondence.views.base import (
     STATE_LABELS,
@@ -20,7 +27,7 @@ from portal.correspondence.views.base import (
     send_attachment,
     store_upload,
 )
-from portal.members import service as members
+from portal.members.registry.service import roll_members
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.responses import flash_and_redirect
@@ -34,7 +41,7 @@ def inquire(campaign_id: str) -> ResponseReturnValue:
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, inline=False):
             created = db.run(
-                service.raise_inquiry,
+                raise_inquiry,
                 current_actor(),
                 campaign_id=campaign_id,
                 text=form.text.data or "",
@@ -55,7 +62,7 @@ def inquire(campaign_id: str) -> ResponseReturnValue:
 
 def _build_staff_inquiry_form(campaign_id: str) -> forms.StaffInquiryForm:
     form = forms.StaffInquiryForm()
-    signatories = db.fetch(members.roll_members, db.fetch(list_signatory_members, campaign_id))
+    signatories = db.fetch(roll_members, db.fetch(list_signatory_members, campaign_id))
     form.member.choices = [
         ("", "—"),
         *((member.member_id, get_localized_text(member.names, current_language())) for member in signatories),
@@ -70,15 +77,15 @@ def inquiry(inquiry_id: str) -> ResponseReturnValue:
 
 
 def _render_inquiry_page(inquiry_id: str, form: forms.InquiryAnswerForm) -> ResponseReturnValue:
-    view = db.read(service.get_inquiry, current_actor(), inquiry_id=inquiry_id)
+    view = db.read(get_inquiry, current_actor(), inquiry_id=inquiry_id)
     page = render_template(
         "correspondence/inquiry.html",
         view=view,
         form=form,
         tones=STATE_TONES,
         state_labels=STATE_LABELS,
-        exhibits=db.read(service.get_inquiry_exhibits, current_actor(), inquiry_id=inquiry_id),
-        member=db.fetch(members.roll_members, [view.member_id])[0],
+        exhibits=db.read(get_inquiry_exhibits, current_actor(), inquiry_id=inquiry_id),
+        member=db.fetch(roll_members, [view.member_id])[0],
         can_handle=current_actor().may(Permission.inquiry_handle),
         naming=db.fetch(find_naming, view.campaign_id, view.member_id),
         withheld=current_actor().is_staff and db.fetch(find_secret_term, view.campaign_id, view.text),
@@ -89,15 +96,13 @@ def _render_inquiry_page(inquiry_id: str, form: forms.InquiryAnswerForm) -> Resp
 @route(bp, "/inquiries/<inquiry_id>/exhibits/<int:number>", Permission.correspondence_read)
 def inquiry_exhibit(inquiry_id: str, number: int) -> ResponseReturnValue:
     """Download a file attached to an inquiry."""
-    return send_attachment(
-        db.read(service.get_inquiry_exhibits, current_actor(), inquiry_id=inquiry_id).get(number)
-    )
+    return send_attachment(db.read(get_inquiry_exhibits, current_actor(), inquiry_id=inquiry_id).get(number))
 
 
 @route(bp, "/inquiries/<inquiry_id>/forward", Permission.inquiry_handle, methods=("POST",))
 def forward(inquiry_id: str) -> ResponseReturnValue:
     """Record that an inquiry was forwarded to the addressee."""
-    db.run(service.forward_inquiry, current_actor(), inquiry_id=inquiry_id)
+    db.run(forward_inquiry, current_actor(), inquiry_id=inquiry_id)
     return flash_and_redirect(msg("Enquiry marked as forwarded."), ".inquiry", inquiry_id=inquiry_id)
 
 
@@ -107,8 +112,6 @@ def answer(inquiry_id: str) -> ResponseReturnValue:
     form = forms.InquiryAnswerForm()
     if form.validate_on_submit():
         with form.catch_errors(ValidationError):
-            db.run(
-                service.answer_inquiry, current_actor(), inquiry_id=inquiry_id, answer=form.answer.data or ""
-            )
+            db.run(answer_inquiry, current_actor(), inquiry_id=inquiry_id, answer=form.answer.data or "")
             return flash_and_redirect(msg("Answer recorded."), ".inquiry", inquiry_id=inquiry_id)
     return _render_inquiry_page(inquiry_id, form)

@@ -33,7 +33,7 @@ from portal.web.forms import Form, FormRedisplay, submit_form
 from portal.web.installation import current_installation
 from portal.web.page_pictures import send_thumbnail
 from portal.web.responses import flash_and_redirect, make_download_response
-from portal.works.service import KIND_LABELS
+from portal.works.fields.work import KIND_LABELS
 
 LOCALES = {"en": "en_GB", "ja": "ja_JP"}
 """Open Graph locales, which need a country as well as a language."""

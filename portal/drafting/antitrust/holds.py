@@ -26,7 +26,7 @@ from portal.drafting.antitrust.screening import (
     screen_text,
 )
 from portal.drafting.models import Comment, Proposal, ProposalState, WordingDecision, WordingHold
-from portal.members import service as members
+from portal.members.seats.service import list_active_seats
 
 LETTER_KIND: Final = "letter"
 """The ``kind`` of a hold on a letter's text, as opposed to a comment or proposal."""
@@ -204,7 +204,7 @@ def get_hold(session: Session, act: Actor, *, hold_id: str) -> HoldView:
 def may_decide(session: Session, act: Actor) -> bool:
     """Return True for counsel and, while the association has no active counsel, for staff who moderate."""
     return act.may(Permission.wording_clear) or (
-        act.may(Permission.comment_moderate) and not members.list_active_seats(session, None, Role.counsel)
+        act.may(Permission.comment_moderate) and not list_active_seats(session, None, Role.counsel)
     )
 
 

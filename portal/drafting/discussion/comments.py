@@ -45,20 +45,6 @@ from portal.drafting.models import THREAD_TRANSITIONS, Comment, ThreadState
 from portal.drafting.shared_texts import find_only_reader
 from portal.drafting.visibility import Audience, SharingState
 
-__all__ = [
-    "Audience",
-    "CommentView",
-    "ThreadView",
-    "add_comment",
-    "count_awaiting_staff",
-    "list_threads",
-    "moderate_comment",
-    "reopen_thread",
-    "reply_to_comment",
-    "resolve_thread",
-    "withdraw_comment",
-]
-
 
 @dataclass(frozen=True)
 class CommentView:

@@ -16,7 +16,8 @@ from portal.core.permissions import Role
 from portal.drafting import service
 from portal.drafting.models import Comment, Proposal, ProposalState
 from portal.jobs import queue
-from portal.members import service as members
+from portal.members.registry.service import member_names
+from portal.members.seats.service import list_staff_to_notify
 from portal.notifications import outbox
 
 DIGEST_JOB: Final = "drafting.digest"
@@ -43,9 +44,9 @@ def _queue_digest(session: Session, act: Actor, *, letter_id: str, ids: Sequence
     letter, counts = service.load_letter(session, letter_id), _count_by_member(session, ids)
     if not counts or letter.abandoned_at is not None:
         return
-    names = members.member_names(session, counts)
+    names = member_names(session, counts)
     companies = [{"names": dict(names[member_id]), **totals} for member_id, totals in counts.items()]
-    for seat in members.list_staff_to_notify(session, Role.case_manager):
+    for seat in list_staff_to_notify(session, Role.case_manager):
         outbox.enqueue_message(
             session,
             act,

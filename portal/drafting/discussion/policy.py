@@ -48,9 +48,11 @@ from portal.drafting.visibility import (
     filter_readable_ids,
     get_initial_sharing,
 )
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
+from portal.identity.people.service import get_people
+from portal.members.dto import SeatView
+from portal.members.registry.service import member_names
+from portal.members.seats.service import list_active_seats
 
 MAX_COMMENT_LENGTH = 4_000
 """Maximum length of a comment or reason, in characters."""
@@ -278,7 +280,7 @@ def load_authors(
     session: Session, act: Actor, rows: Sequence[Comment | Proposal], how: DiscussionRules
 ) -> dict[str, ContributionAuthor]:
     """Map the id of each of *rows* to its author, limited to what the actor may know."""
-    names = members.member_names(session, {row.member_id for row in rows if row.member_id})
+    names = member_names(session, {row.member_id for row in rows if row.member_id})
     return {row.id: _to_author(act, row, names, how) for row in rows}
 
 
@@ -348,12 +350,12 @@ def notify_author(
     if row.member_id is None or not (row.written_by or row.source) or row.written_by == act.person_id:
         return
     holders = list_link_holders(session, letter.campaign_id, [row.member_id])
-    people: list[members.SeatView | LinkHolder] = [
-        *members.list_active_seats(session, row.member_id, *Role),
+    people: list[SeatView | LinkHolder] = [
+        *list_active_seats(session, row.member_id, *Role),
         *sorted(holders, key=lambda holder: holder.letter_id != letter.id),
     ]
     if row.written_by:
-        emails = [identity.get_people(session, [row.written_by])[row.written_by].email]
+        emails = [get_people(session, [row.written_by])[row.written_by].email]
     else:  # Staff uploaded the company's file.
         emails = [holder.email for holder in holders if not holder.for_works]
     authors = set(map(address_key, emails))

@@ -14,8 +14,8 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
-from portal.document import redline
 from portal.document.alignment import PassageLocation
+from portal.document.diff import DiffPiece
 from portal.document.document import Block, block_from_json
 from portal.document.edits import ChangeKind, TextChange, diff_change, get_block, get_passage_source
 from portal.document.plain_text import ParsedText
@@ -75,7 +75,7 @@ class ProposalView:
     """All parts of the split or join that this proposal belongs to. Only the page that adapts it has them."""
 
     @cached_property
-    def pieces(self) -> tuple[redline.DiffPiece, ...]:
+    def pieces(self) -> tuple[DiffPiece, ...]:
         """The diff of the passage.
 
         It is computed lazily, because a Word file can create thousands of proposals and most pages only count

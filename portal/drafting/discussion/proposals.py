@@ -39,21 +39,11 @@ from portal.drafting.discussion.proposal_queries import (
     build_proposal_views,
     change_to_json,
     get_source_after_change,
-    list_proposals,
 )
 from portal.drafting.discussion.proposal_rebase import list_parts
 from portal.drafting.finished_pdf import require_typed_text
 from portal.drafting.models import PROPOSAL_TRANSITIONS, Proposal, ProposalState
 from portal.drafting.visibility import Audience
-
-__all__ = [
-    "ProposalState",
-    "ProposalView",
-    "create_proposals",
-    "list_proposals",
-    "moderate_proposal",
-    "withdraw_proposal",
-]
 
 
 def create_proposals(

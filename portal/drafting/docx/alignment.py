@@ -14,8 +14,8 @@ from typing import Final
 from rapidfuzz.distance import Indel
 
 from portal.document.alignment import MIN_SIMILARITY, PassageLocation, find_unmoved, match_blocks
+from portal.document.diff import split_tokens
 from portal.document.document import Block, BlockKind, Section
-from portal.document.redline import split_tokens
 from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar
 from portal.drafting.docx.structure import DocxPassage, PassageKind
 

@@ -14,6 +14,7 @@ from portal.document.document import find_unprintable
 from portal.drafting import models
 from portal.drafting.discussion import comments as discussion_comments
 from portal.drafting.discussion import proposals
+from portal.drafting.discussion.proposal_queries import ProposalView
 from portal.drafting.docx.accepted_text import ImportedChange
 from portal.drafting.docx.reader import MAX_COMMENT, DocxImportResult, ImportedComment
 from portal.drafting.docx.tracked_changes import UNKNOWN_AUTHOR
@@ -63,7 +64,7 @@ def import_word_edits(
     if sender_id:
         require_permission(act, Permission.comment_moderate)
         audience = Audience.staff
-    created: list[proposals.ProposalView | discussion_comments.CommentView] = []
+    created: list[ProposalView | discussion_comments.CommentView] = []
     for language in dict.fromkeys(item.language for item in changes):
         created += proposals.create_proposals(
             session,

@@ -38,7 +38,7 @@ from portal.drafting.imports.passages import split_passages
 from portal.drafting.models import Letter
 from portal.drafting.service import LetterView
 from portal.lib.storage.store import FileStore
-from portal.members.service import find_association
+from portal.members.registry.service import find_association
 
 if TYPE_CHECKING:
     from portal.drafting.imports.reader import ImportedLetter

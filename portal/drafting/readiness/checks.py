@@ -14,8 +14,6 @@ from portal.drafting.readiness.context import CheckContext, CheckResult, Readine
 from portal.drafting.readiness.paragraph_checks import check_paragraphs
 from portal.drafting.readiness.signatory_checks import TYPED_SIGNATORIES, check_typed_signatories
 
-__all__ = ["CHECKS", "CheckResult", "ReadinessInput", "Severity", "allows_opening", "run_readiness_checks"]
-
 CheckFunction = Callable[[CheckContext], Iterator[CheckResult]]
 
 CHECKS: Final[tuple[tuple[str, LazyMessage, CheckFunction], ...]] = (

@@ -27,7 +27,7 @@ from portal.drafting.readiness.consistency_checks import (
 from portal.drafting.readiness.context import CheckContext, CheckResult, ReadinessInput
 from portal.drafting.service import LetterView
 from portal.evidence import service as evidence
-from portal.members import service as members
+from portal.members.registry.service import get_association
 
 
 def check_letter_readiness(
@@ -79,7 +79,7 @@ def _build_input(
     return ReadinessInput(
         document=document,
         brief=None if is_follow_up else brief,
-        association=members.get_association(session).names,
+        association=get_association(session).names,
         origins=letter.origins,
         clauses={clause.id: clause for clause in load_current_clauses(session)},
         exhibits=exhibits,

@@ -12,7 +12,7 @@ from portal import db
 from portal.core.errors import Conflict, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.document import redline
+from portal.document.diff import DiffPiece, diff_text
 from portal.drafting.composition import library
 from portal.drafting.composition.clauses import SLOTS, check_clause_usable, describe_review
 from portal.drafting.composition.library import ClauseVersionView
@@ -48,7 +48,7 @@ TEMPLATE_LABELS = {
 class ClauseDiff:
     """A version's changes in one language, rendered like a redline row."""
 
-    pieces: tuple[redline.DiffPiece, ...]
+    pieces: tuple[DiffPiece, ...]
 
 
 @route(bp, "/clauses", Permission.clause_read)
@@ -113,7 +113,7 @@ def _diff_versions(versions: tuple[ClauseVersionView, ...]) -> dict[int, dict[st
     """Return the diffs by version number and language. The first version has none."""
     return {
         new.number: {
-            code: ClauseDiff(redline.diff_text(old.clause.text.get(code, ""), new.clause.text.get(code, "")))
+            code: ClauseDiff(diff_text(old.clause.text.get(code, ""), new.clause.text.get(code, "")))
             for code in dict.fromkeys((*new.clause.text, *old.clause.text))
         }
         for new, old in pairwise(versions)

@@ -26,9 +26,8 @@ from portal.drafting import service
 from portal.drafting.discussion import comments, decisions, passages, policy, proposals
 from portal.drafting.discussion.comments import ThreadView
 from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH
-from portal.drafting.discussion.proposal_queries import count_proposed_languages
+from portal.drafting.discussion.proposal_queries import ProposalView, count_proposed_languages, list_proposals
 from portal.drafting.discussion.proposal_rebase import PassageChanged
-from portal.drafting.discussion.proposals import ProposalView
 from portal.drafting.forms.rich_text import RichTextField
 from portal.drafting.prosemirror import EditorMode
 from portal.drafting.service import RevisionView
@@ -65,7 +64,7 @@ def discussion(letter_id: str) -> ResponseReturnValue:
     revision = db.read(service.get_revision, act, revision_id=letter.latest.id)
     items: list[DiscussionItem] = [
         *db.read(comments.list_threads, act, revision_id=revision.id),
-        *db.read(proposals.list_proposals, act, revision_id=revision.id),
+        *db.read(list_proposals, act, revision_id=revision.id),
     ]
     positions = _index_passages(revision)
     items.sort(key=lambda item: (not item.is_open, positions.get(item.place or ("?", ""), len(positions))))

@@ -17,14 +17,15 @@ from wtforms.validators import Length, Regexp
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import list_participants
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
+from portal.document.diff import DiffKind, DiffPiece
 from portal.document.document import Document, list_body_images
 from portal.document.edits import diff_change, get_block
 from portal.document.inline import to_plain_text
-from portal.document.redline import DiffKind, DiffPiece
 from portal.drafting import service
 from portal.drafting.composition.composer import format_address_with_agent
 from portal.drafting.discussion.passages import get_language_text, get_passage
@@ -37,7 +38,7 @@ from portal.drafting.service import LetterView, RevisionView
 from portal.drafting.views.base import bp, is_letter_numbered
 from portal.drafting.views.passage import AudienceForm, get_letter_rules
 from portal.drafting.visibility import Audience
-from portal.members.service import member_names
+from portal.members.registry.service import member_names
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import Form
@@ -227,9 +228,7 @@ def _list_senders(act: Actor, revision: RevisionView) -> list[tuple[str, str]]:
     """Return the companies for which the actor can upload a file."""
     if not act.may(Permission.comment_moderate):
         return []
-    participants = db.fetch(
-        campaigns.list_participants, db.fetch(service.load_letter, revision.letter_id).campaign_id
-    )
+    participants = db.fetch(list_participants, db.fetch(service.load_letter, revision.letter_id).campaign_id)
     names = db.fetch(member_names, [entry.member_id for entry in participants])
     return sorted(
         ((key, get_localized_text(name, act.language)) for key, name in names.items()), key=itemgetter(1)

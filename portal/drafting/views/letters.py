@@ -19,7 +19,8 @@ from portal.core.errors import ValidationError
 from portal.core.i18n.default_reasons import translate_default_reason
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.document.redline import DiffKind, RedlineGroup, group_redline_rows
+from portal.document.diff import DiffKind
+from portal.document.redline import RedlineGroup, group_redline_rows
 from portal.drafting import service
 from portal.drafting.composition.brief import FORMAT, brief_from_toml
 from portal.drafting.discussion.proposal_queries import count_open_by_passage
@@ -32,7 +33,7 @@ from portal.drafting.service import RevisionView, order_languages
 from portal.drafting.views.base import bp
 from portal.drafting.views.wizard import redirect_after_compose
 from portal.drafting.working_copy import find_draft_for_officer
-from portal.members import service as members
+from portal.members.registry.service import get_association
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.installation import current_installation, current_settings
@@ -140,7 +141,7 @@ def changes_paper(revision_id: str, since: str) -> ResponseReturnValue:
     act = current_actor()
     old, new, lines = db.read(service.compare_revisions, act, old_id=since, new_id=revision_id)
     content = RedlinePdfContent(
-        association=db.fetch(members.get_association).names,
+        association=db.fetch(get_association).names,
         subject=new.subject,
         old=ComparedRevision(old.number, old.digest, old.published_at),
         new=ComparedRevision(new.number, new.digest, new.published_at),

@@ -29,6 +29,7 @@ from portal.document.plain_text import ParsedText
 from portal.drafting import service
 from portal.drafting.discussion import comments, passages, policy, proposals
 from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH, DiscussionRules
+from portal.drafting.discussion.proposal_queries import ProposalView, list_proposals
 from portal.drafting.forms.rich_text import RichTextField
 from portal.drafting.prosemirror import EditorMode
 from portal.drafting.service import order_languages
@@ -198,7 +199,7 @@ def _create_proposals(
     forms: Mapping[str, ProposeForm],
 ) -> bool:
     """Create the proposal of each language's form. Return True if any is held for counsel."""
-    created: list[proposals.ProposalView] = []
+    created: list[ProposalView] = []
     for code, form in forms.items():
         source = passages.get_passage(revision.document, code, place).source
         created += proposals.create_proposals(
@@ -274,7 +275,7 @@ def _render_page(
         ],
         proposals=[
             proposal
-            for proposal in db.read(proposals.list_proposals, act, revision_id=revision_id)
+            for proposal in db.read(list_proposals, act, revision_id=revision_id)
             if proposal.place == place
         ],
         comment_form=comment_form or CommentForm(None).set_audience_choices(settings),

@@ -19,7 +19,7 @@ from portal.drafting import service
 from portal.drafting.antitrust import holds as antitrust_holds
 from portal.drafting.antitrust.screening import CONCERN_LABELS
 from portal.drafting.readiness import service as readiness_service
-from portal.drafting.readiness.checks import CheckResult
+from portal.drafting.readiness.context import CheckResult
 from portal.drafting.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor

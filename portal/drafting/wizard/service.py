@@ -34,8 +34,8 @@ from portal.drafting.wizard.steps import (
 )
 from portal.drafting.wizard.validation import validate_steps
 from portal.evidence import service as evidence
-from portal.members import service as members
 from portal.members.registry.ordering import list_member_ids
+from portal.members.registry.service import find_association, roll_members
 
 
 class StaleStepError(StaleDataError):
@@ -102,7 +102,7 @@ def get_wizard_state(session: Session, act: Actor, *, campaign_id: str) -> Wizar
     }
     clauses = tuple(load_current_clauses(session))
     parts = {step: stored.answers for step, stored in saved.items() if stored.answers}
-    association = members.find_association(session, act)
+    association = find_association(session, act)
     context = WizardContext(
         title=campaign.title,
         addressee=campaign.addressee,
@@ -244,7 +244,7 @@ def _load_members(session: Session, act: Actor) -> tuple[WizardMember, ...]:
             member.names.get(member.language) or next(iter(member.names.values())),
             member.category,
         )
-        for member in members.roll_members(session, list_member_ids(session, act, language=act.language))
+        for member in roll_members(session, list_member_ids(session, act, language=act.language))
     )
 
 

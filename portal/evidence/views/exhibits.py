@@ -30,7 +30,7 @@ from portal.evidence.forms import (
 from portal.evidence.service import ExpectedExhibit
 from portal.lib.pdf.uploads.service import clean_pdf
 from portal.lib.storage.store import FileStore
-from portal.members import service as members
+from portal.members.registry.service import member_names
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
@@ -182,7 +182,7 @@ def notice(campaign_id: str, member_id: str, submission_id: str) -> ResponseRetu
                 form=request.form.get("do", ""),
             )
             return make_download_response(file.data, file.name, file.mimetype)
-    names = db.fetch(members.member_names, [member_id])[member_id]
+    names = db.fetch(member_names, [member_id])[member_id]
     page = render_template(
         "evidence/notice.html",
         campaign=db.read(campaigns.get_campaign, act, campaign_id),

@@ -18,7 +18,8 @@ from portal.home.member_letters import list_member_letters
 from portal.home.views.base import bp
 from portal.letters import service as letters
 from portal.letters.views.letters import VerifyForm
-from portal.members import service as members
+from portal.members.invitations.referrals import list_invitations_needing_action
+from portal.members.setup.first_run import needs_setup
 from portal.signoffs.requests import mailbox
 from portal.status import todo
 from portal.web.access import public, route
@@ -46,7 +47,7 @@ def index() -> ResponseReturnValue:
             "home/anonymous.html",
             letters=public_letters,
             form=VerifyForm(),
-            needs_setup=not public_letters and db.read(members.needs_setup, act),
+            needs_setup=not public_letters and db.read(needs_setup, act),
             format_command=format_command,
         )
     user = get_signed_in_user()
@@ -69,9 +70,7 @@ def _render_member_letters(act: Actor) -> str:
         has_several_companies=any(row.company != rows[0].company for row in rows),
         lacks_authority=user.seat_id is not None and not (act.roles or act.has_left),
         has_left=act.has_left,
-        invitations=db.read(members.list_invitations_needing_action, act)
-        if act.roles and not act.has_left
-        else (),
+        invitations=db.read(list_invitations_needing_action, act) if act.roles and not act.has_left else (),
     )
 
 

@@ -16,8 +16,8 @@ from portal.core.permissions import Permission, Role
 from portal.home import letter_list
 from portal.home.member_letters import list_member_letters
 from portal.home.views.base import bp
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.sso.providers import may_act_for
+from portal.members.seats.service import list_person_seats
 from portal.signoffs.requests import mailbox
 from portal.web.context import SignedInUser, current_actor, get_signed_in_user
 from portal.web.parameters import COMPANY_PARAMETER
@@ -51,11 +51,9 @@ def _load_tasks(session: Session, act: Actor, user: SignedInUser) -> list[_Task]
     tasks = (
         list(_iter_company_tasks(session, replace(act, roles=frozenset()), signers, None)) if signers else []
     )
-    seats = members.list_person_seats(session, user.person_id)
+    seats = list_person_seats(session, user.person_id)
     for seat in seats:
-        if seat.has_left or not identity.may_act_for(
-            session, session_id=user.session_id, member_id=seat.member_id
-        ):
+        if seat.has_left or not may_act_for(session, session_id=user.session_id, member_id=seat.member_id):
             continue
         other = replace(act, member_id=seat.member_id, roles=seat.roles, grant=None)
         if act.is_staff and Role.signatory in seat.roles:

@@ -12,12 +12,12 @@ from portal.core.normalization import SearchTerms
 from portal.core.permissions import Permission
 from portal.home import search as dashboard_search
 from portal.home.views.base import bp
-from portal.members import service as members
+from portal.members.dto import ROLE_LABELS
 from portal.web.access import route
 from portal.web.components import tables
 from portal.web.context import current_actor
 from portal.web.parameters import get_int_parameter
-from portal.works import service as works
+from portal.works.fields import work
 
 MAX_SUGGESTIONS = 8
 KIND_LABELS: dict[dashboard_search.SearchKind, LazyMessage] = {
@@ -88,8 +88,8 @@ def _get_template_context() -> dict[str, object]:
         "stages": STAGE_LABELS,
         "issue_words": ISSUE_LABELS,
         "preview_limit": dashboard_search.RESULTS_PER_KIND,
-        "work_kinds": works.KIND_LABELS,
-        "roles": members.ROLE_LABELS,
+        "work_kinds": work.KIND_LABELS,
+        "roles": ROLE_LABELS,
         "is_staff": current_actor().is_staff,
         "may_erase": current_actor().may(Permission.person_manage),
     }

@@ -15,7 +15,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor, FactorKind, require_permission, step_up_binding
 from portal.core.encryption import Secrets, create_cipher
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError

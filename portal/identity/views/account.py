@@ -12,12 +12,15 @@ from portal import db
 from portal.core.errors import FieldError, RateLimitExceeded, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.identity import service as identity
 from portal.identity.forms import AccountForm, FactorForm, PasswordForm, RenamePasskeyForm
+from portal.identity.login.service import change_password
+from portal.identity.mfa.service import get_own_factors
 from portal.identity.people import passwords
+from portal.identity.people.service import edit_account
 from portal.identity.views import security
 from portal.identity.views.base import bp
-from portal.notifications import delivery, mailer
+from portal.notifications import mailer
+from portal.notifications.content.rendering import render_email
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user, store_session_token
 from portal.web.jinja.filters import get_date_style
@@ -27,7 +30,7 @@ from portal.web.responses import add_retry_after, flash_and_redirect
 def _render_account(
     form: AccountForm, password_form: PasswordForm, problems: tuple[FieldError, ...] = (), status: int = 200
 ) -> ResponseReturnValue:
-    factors = db.read(identity.get_own_factors, current_actor())
+    factors = db.read(get_own_factors, current_actor())
     page = render_template(
         "identity/account.html",
         form=form,
@@ -47,7 +50,7 @@ def _render_account(
 def _build_email_preview() -> dict[str, Any]:
     """Render the subject and first paragraphs of a sample email with the user's current settings."""
     user, date_style = get_signed_in_user(), get_date_style()
-    subject, text = delivery.render_email(
+    subject, text = render_email(
         "signoffs/opened",
         user.language,
         {
@@ -72,7 +75,7 @@ def account() -> ResponseReturnValue:
     if form.validate_on_submit():
         with form.catch_errors(ValidationError):
             db.run(
-                identity.edit_account,
+                edit_account,
                 current_actor(),
                 name=form.name.data,
                 language=form.language.data,
@@ -92,7 +95,7 @@ def password() -> ResponseReturnValue:
     if not form.validate_on_submit():
         return _render_account(account_form, form, status=422)
     try:
-        grant = identity.change_password(
+        grant = change_password(
             current_actor(), token=get_signed_in_user().token, old=form.old.data, new=form.new.data
         )
     except RateLimitExceeded as error:

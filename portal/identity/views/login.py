@@ -33,8 +33,27 @@ from portal.core.errors import (
 )
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.identity import service as identity
+from portal.identity import sessions
 from portal.identity.forms import PasskeyForm, SecondFactorForm, SignInForm
+from portal.identity.login import service as login
+from portal.identity.login.service import (
+    SecondStep,
+    complete_second_step,
+    create_second_step_options,
+    get_second_step,
+    get_upgrade_purpose,
+    sign_in_with_passkey,
+)
+from portal.identity.login.step_up import create_step_up_options
+from portal.identity.mfa.service import create_registration_options, get_relying_party
+from portal.identity.mfa.verification import (
+    SIGN_IN,
+    SubmittedCredentials,
+    count_challenge_request,
+    create_authentication_options,
+)
+from portal.identity.sessions import SessionGrant, load_session
+from portal.identity.sso.providers import has_enabled_provider
 from portal.identity.views import sso_forms
 from portal.identity.views.base import bp
 from portal.web import code_sessions
@@ -69,7 +88,7 @@ from portal.web.responses import (
 )
 
 
-def start_browser_session(entered: identity.SessionGrant, *, keep: Sequence[StoredSession] = ()) -> None:
+def start_browser_session(entered: SessionGrant, *, keep: Sequence[StoredSession] = ()) -> None:
     """Sign this browser in to the session *entered*, and end its other sessions except those to *keep*.
 
     The cookie is cleared first, which invalidates any CSRF token planted before sign-in.
@@ -99,16 +118,16 @@ def start_browser_session(entered: identity.SessionGrant, *, keep: Sequence[Stor
 
 def _end_browser_sessions(keep: Sequence[StoredSession] = ()) -> None:
     for token in set(code_sessions.list_tokens()) - {entry.token for entry in keep}:
-        db.run(identity.sign_out, current_actor(), token=token)
+        db.run(sessions.sign_out, current_actor(), token=token)
 
 
-def finish_sign_in(entered: identity.SessionGrant, form: Any) -> ResponseReturnValue:
+def finish_sign_in(entered: SessionGrant, form: Any) -> ResponseReturnValue:
     """Finish sign-in and continue to the recovered form, second-factor setup or the next page."""
     start_browser_session(entered)
     if saved_form := load_saved_form(form.kept.data):
         return render_resubmit_page(saved_form, entered)
     target = validate_local_path(form.next.data) or url_for("home.index")
-    view = db.fetch(identity.load_session, entered.token, datetime.now(UTC))
+    view = db.fetch(load_session, entered.token, datetime.now(UTC))
     if view is not None and any(factor.kind is FactorKind.recovery for factor in view.factors):
         target = url_for("identity.second_factor", next=target)
     return redirect(target, 303)
@@ -123,11 +142,11 @@ def sign_in() -> ResponseReturnValue:
     failure = None
     if form.validate_on_submit():
         try:
-            result = identity.sign_in(current_actor(), email=form.email.data, password=form.password.data)
+            result = login.sign_in(current_actor(), email=form.email.data, password=form.password.data)
         except (Forbidden, RateLimitExceeded) as error:
             failure = error
         else:
-            if isinstance(result, identity.SecondStep):
+            if isinstance(result, SecondStep):
                 second_form = SecondFactorForm(
                     formdata=None, step=result.token, next=form.next.data, kept=form.kept.data
                 )
@@ -148,8 +167,8 @@ def _render_sign_in(
         error=failure,
         saved_form=saved_form,
         problems=problems,
-        relying_party=identity.get_relying_party(),
-        has_sso=db.read(identity.has_enabled_provider, current_actor()),
+        relying_party=get_relying_party(),
+        has_sso=db.read(has_enabled_provider, current_actor()),
     )
     status = 429 if isinstance(failure, RateLimitExceeded) else 422 if request.method == "POST" else 200
     return add_retry_after((page, status), failure)
@@ -158,9 +177,7 @@ def _render_sign_in(
 # --- Second step ---
 
 
-def _render_second_step(
-    form: SecondFactorForm, step: identity.SecondStep, failure: PortalError | None = None
-) -> str:
+def _render_second_step(form: SecondFactorForm, step: SecondStep, failure: PortalError | None = None) -> str:
     return render_template(
         "identity/second.html",
         saved_form=load_saved_form(form.kept.data),
@@ -169,7 +186,7 @@ def _render_second_step(
         error=failure,
         action=url_for("identity.second"),
         purpose="second-step",
-        relying_party=identity.get_relying_party(),
+        relying_party=get_relying_party(),
     )
 
 
@@ -181,13 +198,13 @@ def second() -> ResponseReturnValue:
     if form.validate():
         try:
             return finish_sign_in(
-                identity.complete_second_step(act, token=token, answer=get_submitted_credentials(form)), form
+                complete_second_step(act, token=token, answer=get_submitted_credentials(form)), form
             )
         except (ValidationError, RateLimitExceeded) as error:
             failure = attach_second_factor_error(form, error)
         except Forbidden as error:
             return _render_sign_in(_new_sign_in_form(form), error)
-    step = db.read(identity.get_second_step, act, token=token)
+    step = db.read(get_second_step, act, token=token)
     if step is None:
         return _render_sign_in(_new_sign_in_form(form))
     status = 429 if isinstance(failure, RateLimitExceeded) else 422
@@ -198,9 +215,9 @@ def _new_sign_in_form(form: Any) -> SignInForm:
     return SignInForm(formdata=None, next=form.next.data, kept=form.kept.data)
 
 
-def get_submitted_credentials(form: SecondFactorForm) -> identity.SubmittedCredentials:
+def get_submitted_credentials(form: SecondFactorForm) -> SubmittedCredentials:
     """Return the passkey, TOTP code or recovery code submitted in *form*."""
-    return identity.SubmittedCredentials(
+    return SubmittedCredentials(
         code=form.code.data or form.recovery.data or "", passkey=form.passkey.data or ""
     )
 
@@ -231,7 +248,7 @@ def passkey() -> ResponseReturnValue:
     if not form.validate():
         return _render_sign_in(_new_sign_in_form(form))
     try:
-        grant = identity.sign_in_with_passkey(current_actor(), answer=form.passkey.data or "")
+        grant = sign_in_with_passkey(current_actor(), answer=form.passkey.data or "")
     except (ValidationError, NotFound) as error:
         return _render_sign_in(
             _new_sign_in_form(form), None, error.problems if isinstance(error, ValidationError) else ()
@@ -243,11 +260,11 @@ def passkey() -> ResponseReturnValue:
 def passkey_options() -> ResponseReturnValue:
     """Return WebAuthn options for one purpose. The page's script calls this before each ceremony."""
     purpose_name, act = request.form.get("for", ""), current_actor()
-    identity.count_challenge_request(act)
+    count_challenge_request(act)
     if purpose_name == "sign-in":
-        options = db.run(identity.create_authentication_options, act, purpose=identity.SIGN_IN)
+        options = db.run(create_authentication_options, act, purpose=SIGN_IN)
     elif purpose_name == "second-step":
-        options = db.run(identity.create_second_step_options, act, token=request.form.get("step", ""))
+        options = db.run(create_second_step_options, act, token=request.form.get("step", ""))
     elif not current_user.is_authenticated:
         raise SignInRequiredError
     else:
@@ -258,17 +275,17 @@ def passkey_options() -> ResponseReturnValue:
 def _create_signed_in_options(purpose_name: str) -> str:
     user, act = get_signed_in_user(), current_actor()
     if purpose_name == "new":
-        return db.run(identity.create_registration_options, act, session_id=user.session_id)
+        return db.run(create_registration_options, act, session_id=user.session_id)
     if purpose_name == "strengthen":
-        purpose = identity.get_upgrade_purpose(user.session_id, user.person_id)
-        return db.run(identity.create_authentication_options, act, purpose=purpose)
+        purpose = get_upgrade_purpose(user.session_id, user.person_id)
+        return db.run(create_authentication_options, act, purpose=purpose)
     if purpose_name not in set(Permission):
         raise NotFound
     about = request.form.get("about", "")[:80]
     if names := request.form.getlist("typed")[:9]:
         about = step_up_binding_with_input(about, *(request.form.getlist(f"typed-{name}") for name in names))
     return db.run(
-        identity.create_step_up_options,
+        create_step_up_options,
         act,
         token=user.token,
         permission=Permission(purpose_name),
@@ -296,7 +313,7 @@ def sign_in_needed(error: SignInRequiredError) -> ResponseReturnValue:
         saved_form=saved_form,
         error=error,
         problems=(),
-        relying_party=identity.get_relying_party(),
+        relying_party=get_relying_party(),
     )
     return page, 401
 
@@ -319,7 +336,7 @@ def offer_to_resubmit(error: CSRFError) -> ResponseReturnValue:
     return render_saved_form(saved_form), Conflict.status
 
 
-def render_resubmit_page(again: SavedForm, entered: identity.SessionGrant) -> ResponseReturnValue:
+def render_resubmit_page(again: SavedForm, entered: SessionGrant) -> ResponseReturnValue:
     """Show the preserved form *again* for the user to resubmit. Only a draft's text resumes by itself."""
     seat_id = dict(again.fields).get(SEAT_FIELD)
     if seat_id:

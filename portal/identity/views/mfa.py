@@ -22,9 +22,24 @@ from portal.core.errors import (
 )
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.identity import service as identity
 from portal.identity.forms import FactorForm, FactorSetupForm, RenamePasskeyForm, SecondFactorForm
+from portal.identity.login.service import SecondStep, upgrade_session
+from portal.identity.mfa import service as mfa
 from portal.identity.mfa import totp
+from portal.identity.mfa.demo_authenticator import list_demo_codes, seconds_until_next_code
+from portal.identity.mfa.service import (
+    EnrolledFactors,
+    FactorOffer,
+    add_passkey,
+    create_factor_offer,
+    decrypt_factor_offer,
+    get_own_factors,
+    get_provisioning_uri,
+    get_relying_party,
+    renew_recovery_codes,
+    set_up_app,
+)
+from portal.identity.sessions import SessionGrant
 from portal.identity.views.base import bp
 from portal.identity.views.login import (
     attach_second_factor_error,
@@ -65,7 +80,7 @@ _DEVICES = {
 @route(bp, "/account/second-factor", Permission.factor_change, methods=["GET", "POST"])
 def second_factor() -> ResponseReturnValue:
     """Enrol a second factor or, in a single-factor session, prompt for an existing one."""
-    factors = db.read(identity.get_own_factors, current_actor())
+    factors = db.read(get_own_factors, current_actor())
     form: SecondFactorForm | FactorSetupForm
     if factors.has_second_factor and not get_signed_in_user().is_strong:
         form = SecondFactorForm(next=request.args.get("next", ""))
@@ -80,14 +95,14 @@ def second_factor_needed(error: SecondFactorRequiredError) -> ResponseReturnValu
     saved_form = capture_form(with_files=True)
     if wants_json() or saved_form is None:
         return handle_portal_error(error)
-    factors = db.read(identity.get_own_factors, current_actor())
+    factors = db.read(get_own_factors, current_actor())
     form_args: dict[str, Any] = {"formdata": None, "next": get_return_path(), "kept": saved_form.sealed()}
     # A two-factor session gets here if its only passkey is a former host's, and must add a method.
     if factors.has_second_factor and not get_signed_in_user().is_strong:
         return _render_factor_prompt(SecondFactorForm(**form_args), factors, error), 403
     form = FactorSetupForm(**form_args).bind_to(get_signed_in_user().person_id)
     return _render_factor_setup(
-        form, identity.create_factor_offer(current_actor(), recovery=not factors.recovery_left), error
+        form, create_factor_offer(current_actor(), recovery=not factors.recovery_left), error
     ), 403
 
 
@@ -97,7 +112,7 @@ def _continue_after_factor(form: Any, token: str) -> ResponseReturnValue:
     user = get_signed_in_user()
     if saved_form := load_saved_form(form.kept.data):
         return render_resubmit_page(
-            saved_form, identity.SessionGrant(token, user.session_id, user.person_id, user.language)
+            saved_form, SessionGrant(token, user.session_id, user.person_id, user.language)
         )
     return redirect(validate_local_path(form.next.data) or url_for("home.index"), 303)
 
@@ -105,11 +120,11 @@ def _continue_after_factor(form: Any, token: str) -> ResponseReturnValue:
 # --- Providing a second factor ---
 
 
-def _handle_factor_prompt(form: SecondFactorForm, factors: identity.EnrolledFactors) -> ResponseReturnValue:
+def _handle_factor_prompt(form: SecondFactorForm, factors: EnrolledFactors) -> ResponseReturnValue:
     failure: PortalError | None = None
     if form.validate_on_submit():
         try:
-            grant = identity.upgrade_session(
+            grant = upgrade_session(
                 current_actor(), token=get_signed_in_user().token, answer=get_submitted_credentials(form)
             )
         except (ValidationError, RateLimitExceeded) as error:
@@ -121,26 +136,26 @@ def _handle_factor_prompt(form: SecondFactorForm, factors: identity.EnrolledFact
 
 
 def _render_factor_prompt(
-    form: SecondFactorForm, factors: identity.EnrolledFactors, failure: PortalError | None
+    form: SecondFactorForm, factors: EnrolledFactors, failure: PortalError | None
 ) -> str:
     return render_template(
         "identity/second.html",
         form=form,
-        step=identity.SecondStep.from_factors("", factors),
+        step=SecondStep.from_factors("", factors),
         error=failure,
         purpose="strengthen",
         action=url_for("identity.second_factor"),
         saved_form=load_saved_form(form.kept.data),
-        relying_party=identity.get_relying_party(),
+        relying_party=get_relying_party(),
     )
 
 
 # --- Enrolment ---
 
 
-def _handle_factor_setup(form: FactorSetupForm, factors: identity.EnrolledFactors) -> ResponseReturnValue:
+def _handle_factor_setup(form: FactorSetupForm, factors: EnrolledFactors) -> ResponseReturnValue:
     act = current_actor()
-    offer = identity.decrypt_factor_offer(act, form.sealed.data or "")
+    offer = decrypt_factor_offer(act, form.sealed.data or "")
     failure: PortalError | None = None
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
@@ -150,12 +165,12 @@ def _handle_factor_setup(form: FactorSetupForm, factors: identity.EnrolledFactor
             problems = attach_field_errors(form, error)
         except (Conflict, StepUpRequiredError, RateLimitExceeded) as error:
             failure = error
-    offer = offer or identity.create_factor_offer(act, recovery=not factors.recovery_left)
+    offer = offer or create_factor_offer(act, recovery=not factors.recovery_left)
     page = _render_factor_setup(form, offer, failure, problems)
     return page, 422 if request.method == "POST" else 200
 
 
-def _enrol_submitted_factor(form: FactorSetupForm, offer: identity.FactorOffer | None) -> str:
+def _enrol_submitted_factor(form: FactorSetupForm, offer: FactorOffer | None) -> str:
     """Store the submitted factor and return the session's new token."""
     if offer is None:
         raise Conflict(msg("This page has expired. Scan the new QR code below."))
@@ -165,14 +180,14 @@ def _enrol_submitted_factor(form: FactorSetupForm, offer: identity.FactorOffer |
     token = get_signed_in_user().token
     if form.new_passkey.data:
         return db.run(
-            identity.add_passkey,
+            add_passkey,
             act,
             token=token,
             answer=form.new_passkey.data,
             name=get_default_passkey_name(act),
             recovery=offer.recovery,
         ).token
-    return db.run(identity.set_up_app, act, token=token, offer=offer, code=form.new_code.data).token
+    return db.run(set_up_app, act, token=token, offer=offer, code=form.new_code.data).token
 
 
 def get_default_passkey_name(act: Actor) -> str:
@@ -182,25 +197,25 @@ def get_default_passkey_name(act: Actor) -> str:
 
 def _render_factor_setup(
     form: FactorSetupForm,
-    offer: identity.FactorOffer,
+    offer: FactorOffer,
     failure: PortalError | None,
     problems: tuple[FieldError, ...] = (),
 ) -> str:
     saved_form: SavedForm | None = load_saved_form(form.kept.data)
     form.sealed.data = offer.sealed
     qr_code = Markup(  # noqa: S704 - an SVG that we generate
-        totp.render_qr_svg(identity.get_provisioning_uri(current_actor(), offer, get_signed_in_user().email))
+        totp.render_qr_svg(get_provisioning_uri(current_actor(), offer, get_signed_in_user().email))
     )
     return render_template(
         "identity/second_factor.html",
         form=form,
         offer=offer,
-        has_app=db.read(identity.get_own_factors, current_actor()).app_since is not None,
+        has_app=db.read(get_own_factors, current_actor()).app_since is not None,
         qr_code=qr_code,
         error=failure,
         problems=problems,
         saved_form=saved_form,
-        relying_party=identity.get_relying_party(),
+        relying_party=get_relying_party(),
         secret=totp.format_in_groups(offer.secret),
     )
 
@@ -208,7 +223,7 @@ def _render_factor_setup(
 @route(bp, "/account/recovery-codes/text", Permission.factor_change, methods=["POST"])
 def recovery_text() -> ResponseReturnValue:
     """Download the recovery codes shown on the current page as a text file. Stores nothing."""
-    offer = identity.decrypt_factor_offer(current_actor(), request.form.get("sealed", ""))
+    offer = decrypt_factor_offer(current_actor(), request.form.get("sealed", ""))
     if offer is None or not offer.recovery:
         raise Conflict(msg("This page has expired. Create new recovery codes."))
     heading = msg(
@@ -244,7 +259,7 @@ def rename_passkey(passkey_id: str) -> ResponseReturnValue:
     form = RenamePasskeyForm()
     if not _is_id(passkey_id):
         raise NotFound
-    db.run(identity.rename_passkey, current_actor(), passkey_id=passkey_id, name=form.name.data or "")
+    db.run(mfa.rename_passkey, current_actor(), passkey_id=passkey_id, name=form.name.data or "")
     return _redirect_to_account(msg("Passkey renamed."))
 
 
@@ -255,7 +270,7 @@ def remove_passkey(passkey_id: str) -> ResponseReturnValue:
         raise NotFound
     act, is_required = _require_step_up(), _is_second_factor_required()
     db.run(
-        identity.remove_passkey,
+        mfa.remove_passkey,
         act,
         passkey_id=passkey_id,
         session_id=get_signed_in_user().session_id,
@@ -268,16 +283,14 @@ def remove_passkey(passkey_id: str) -> ResponseReturnValue:
 def remove_app() -> ResponseReturnValue:
     """Remove the authenticator app."""
     act, is_required = _require_step_up(), _is_second_factor_required()
-    db.run(identity.remove_app, act, session_id=get_signed_in_user().session_id, needed=is_required)
+    db.run(mfa.remove_app, act, session_id=get_signed_in_user().session_id, needed=is_required)
     return _redirect_to_account(msg("Authenticator app removed. You have been signed out of other browsers."))
 
 
 @route(bp, "/account/recovery-codes", Permission.factor_change, methods=["POST"])
 def recovery_codes() -> ResponseReturnValue:
     """Generate new recovery codes and show them once."""
-    offer = db.run(
-        identity.renew_recovery_codes, _require_step_up(), session_id=get_signed_in_user().session_id
-    )
+    offer = db.run(renew_recovery_codes, _require_step_up(), session_id=get_signed_in_user().session_id)
     return render_template("identity/recovery_codes.html", offer=offer)
 
 
@@ -289,8 +302,8 @@ def authenticator() -> ResponseReturnValue:
     act = current_actor()
     return render_template(
         "identity/authenticator.html",
-        shown=db.read(identity.list_demo_codes, act),
-        left=identity.seconds_until_next_code(act),
+        shown=db.read(list_demo_codes, act),
+        left=seconds_until_next_code(act),
     )
 
 

@@ -26,7 +26,17 @@ from portal.core.errors import (
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.identity import rate_limits
-from portal.identity import service as identity
+from portal.identity.accounts import confirm_email_change, read_pending_email, request_email_change
+from portal.identity.login.password_reset import read_reset_link, request_password_reset, reset_password
+from portal.identity.people import activity
+from portal.identity.people.activity import EventKind
+from portal.identity.sessions import (
+    OTHER_SESSIONS_BINDING,
+    list_sessions,
+    revoke_other_sessions,
+    revoke_session,
+    sign_out,
+)
 from portal.identity.views.base import bp
 from portal.web.access import public, route
 from portal.web.context import current_actor, get_signed_in_user, store_session_token
@@ -81,7 +91,7 @@ def ask_reset() -> ResponseReturnValue:
     failure = None
     if form.validate_on_submit():
         try:
-            identity.request_password_reset(current_actor(), email=form.email.data)
+            request_password_reset(current_actor(), email=form.email.data)
         except (ValidationError, RateLimitExceeded) as error:
             problems, failure = collect_form_errors(form, error), error
         else:
@@ -101,11 +111,11 @@ def reset_sent() -> ResponseReturnValue:
 def reset(token: str) -> ResponseReturnValue:
     """Set a new password with an emailed link. GET changes nothing, because mail scanners open links."""
     act = current_actor()
-    view = resolve_link_token(act, identity.read_reset_link, token)
+    view = resolve_link_token(act, read_reset_link, token)
     form = ResetForm()
     if form.validate_on_submit():
         with form.catch_errors(ValidationError):
-            identity.reset_password(act, token=token, new=form.new.data)
+            reset_password(act, token=token, new=form.new.data)
             message = msg("Password changed. Sign in with your new password.")
             return flash_and_redirect(message, "identity.sign_in", method="password")
     page = render_template(
@@ -145,7 +155,7 @@ def hide_url_from_referrer(answer: ResponseReturnValue) -> Response:
 def get_security_context() -> dict[str, Any]:
     """Return the template context for the security sections of the account page."""
     act = current_actor()
-    sessions = db.read(identity.list_sessions, act)
+    sessions = db.read(list_sessions, act)
     return {
         "sessions": sessions,
         "current_session_id": get_signed_in_user().session_id,
@@ -153,9 +163,9 @@ def get_security_context() -> dict[str, Any]:
             browser_session.id: EndSessionForm(formdata=None).bind_to(browser_session.id)
             for browser_session in sessions
         },
-        "ending_others": EndSessionForm(formdata=None).bind_to(identity.OTHER_SESSIONS_BINDING),
+        "ending_others": EndSessionForm(formdata=None).bind_to(OTHER_SESSIONS_BINDING),
         "factor_words": FACTOR_LABELS,
-        "events": db.read(identity.account_events, act)[:5],
+        "events": db.read(activity.account_events, act)[:5],
         "event_labels": EVENT_LABELS,
     }
 
@@ -175,19 +185,19 @@ FACTOR_LABELS: dict[FactorKind, LazyMessage] = {
 def end_session(session_id: str) -> ResponseReturnValue:
     """End one of the user's sessions. Ending any but the current one requires step-up authentication."""
     if session_id == get_signed_in_user().session_id:
-        db.run(identity.sign_out, current_actor(), token=get_signed_in_user().token)
+        db.run(sign_out, current_actor(), token=get_signed_in_user().token)
         logout_user()
         return flash_and_redirect(msg("You have signed out."), "identity.sign_in")
     act = EndSessionForm().bind_to(session_id).verify_step_up()
-    db.run(identity.revoke_session, act, session_id=session_id)
+    db.run(revoke_session, act, session_id=session_id)
     return flash_and_redirect(msg("Session ended."), "identity.account")
 
 
 @route(bp, "/account/sessions/end", Permission.own_account_use, methods=["POST"])
 def end_others() -> ResponseReturnValue:
     """End all of the user's other sessions."""
-    act = EndSessionForm().bind_to(identity.OTHER_SESSIONS_BINDING).verify_step_up()
-    db.run(identity.revoke_other_sessions, act, but=get_signed_in_user().session_id)
+    act = EndSessionForm().bind_to(OTHER_SESSIONS_BINDING).verify_step_up()
+    db.run(revoke_other_sessions, act, but=get_signed_in_user().session_id)
     return flash_and_redirect(msg("You have been signed out of all other browsers."), "identity.account")
 
 
@@ -202,7 +212,7 @@ def address() -> ResponseReturnValue:
     failure = None
     if form.validate_on_submit():
         try:
-            db.run(identity.request_email_change, form.verify_step_up(), email=form.email.data)
+            db.run(request_email_change, form.verify_step_up(), email=form.email.data)
         except (ValidationError, StepUpRequiredError, RateLimitExceeded) as error:
             problems, failure = collect_form_errors(form, error), error
         else:
@@ -221,13 +231,11 @@ def address() -> ResponseReturnValue:
 def new_address(token: str) -> ResponseReturnValue:
     """Confirm a new email address with the link sent to it. GET changes nothing."""
     act = current_actor()
-    email = db.read(identity.read_pending_email, act, token=token)
+    email = db.read(read_pending_email, act, token=token)
     form = Form()
     if form.validate_on_submit():
         with form.catch_errors(Conflict):
-            grant = db.run(
-                identity.confirm_email_change, act, token=token, session_token=get_signed_in_user().token
-            )
+            grant = db.run(confirm_email_change, act, token=token, session_token=get_signed_in_user().token)
             store_session_token(grant.token)
             return flash_and_redirect(msg("Email address changed."), "identity.account")
     page = render_template("identity/new_address.html", form=form, problems=form.problems, email=email)
@@ -236,8 +244,8 @@ def new_address(token: str) -> ResponseReturnValue:
 
 # --- Activity history ---
 
-_EventKind = identity.EventKind
-EVENT_LABELS: dict[identity.EventKind, LazyMessage] = {
+_EventKind = EventKind
+EVENT_LABELS: dict[EventKind, LazyMessage] = {
     _EventKind.signed_in: msg("Successful sign-in"),
     _EventKind.failed: msg("Failed sign-in"),
     _EventKind.second_failed: msg("Two-step verification failed (password correct)"),
@@ -262,7 +270,7 @@ def account_events() -> ResponseReturnValue:
     """Show the user's account activity."""
     return render_template(
         "identity/events.html",
-        events=db.read(identity.account_events, current_actor()),
+        events=db.read(activity.account_events, current_actor()),
         event_labels=EVENT_LABELS,
         days=get_hooks().read_retention_period("account_events").days,
     )

@@ -13,6 +13,7 @@ from wtforms import HiddenField, StringField
 from wtforms.validators import InputRequired, Length
 
 from portal import db
+from portal.core.digest import hash_token
 from portal.core.errors import (
     Conflict,
     FieldError,
@@ -23,9 +24,17 @@ from portal.core.errors import (
 )
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.identity import service as identity
+from portal.identity.sessions import load_session
 from portal.identity.sso import login
 from portal.identity.sso.errors import OidcError, UnprovenAddressError
+from portal.identity.sso.linked_accounts import list_linked_accounts, unlink_account
+from portal.identity.sso.providers import (
+    ProviderView,
+    SsoConfig,
+    build_sso_config,
+    find_providers_for_domain,
+    list_enabled_providers,
+)
 from portal.identity.views import invitation_proof, sso_forms
 from portal.identity.views.base import bp
 from portal.identity.views.login import render_saved_form, start_browser_session
@@ -44,12 +53,12 @@ _INVITATION_KEY = "oidc_invitation"
 """Session key of the path of the invitation that is being accepted."""
 
 
-def current_sso_config() -> identity.SsoConfig:
+def current_sso_config() -> SsoConfig:
     """Return the current application's single sign-on settings."""
-    return identity.build_sso_config(current_settings())
+    return build_sso_config(current_settings())
 
 
-def _get_sso_registry() -> identity.SsoRegistry:
+def _get_sso_registry() -> login.SsoRegistry:
     return get_hooks().sso_registry
 
 
@@ -86,13 +95,13 @@ class CompanyForm(Form):
 def company() -> ResponseReturnValue:
     """Look up the user's provider and show a link to it. The CSP forbids forms that lead off-site."""
     form = CompanyForm(next=request.args.get("next", ""))
-    providers: tuple[identity.ProviderView, ...] | None = None
+    providers: tuple[ProviderView, ...] | None = None
     failure: PortalError | None = None
     if form.validate_on_submit():
         act = current_actor()
         try:
             login.count_sso_attempt(act)
-            providers = db.read(identity.find_providers_for_domain, act, address=form.address.data)
+            providers = db.read(find_providers_for_domain, act, address=form.address.data)
         except RateLimitExceeded as error:
             failure = error
     page = render_template(
@@ -122,20 +131,20 @@ def oidc_start(provider_id: str) -> ResponseReturnValue:
         return redirect(next_page or url_for("home.index"), 303)
     if _is_head():
         return redirect(
-            identity.get_authorization_endpoint(
+            login.get_authorization_endpoint(
                 current_actor(), provider_id=provider_id, setup=current_sso_config()
             ),
             303,
         )
     if token:
         session[_INVITATION_KEY] = url_for("members.invitation", token=token, next=next_page or None)
-    url = identity.start_sso_sign_in(
+    url = login.start_sso_sign_in(
         current_actor(),
         provider_id=provider_id,
         browser=_get_browser_secret(),
         setup=current_sso_config(),
         next_page=_get_form_path(provider_id) or next_page,
-        invitation=identity.hash_token(token) if token else "",
+        invitation=hash_token(token) if token else "",
     )
     return redirect(url, 303)
 
@@ -151,7 +160,7 @@ def oidc_again(provider_id: str) -> ResponseReturnValue:
     """Redirect to the session's provider to reauthenticate."""
     act = current_actor()
     if _is_head():
-        url = identity.get_authorization_endpoint(
+        url = login.get_authorization_endpoint(
             act, provider_id=provider_id, setup=current_sso_config(), again=True
         )
     elif path := _get_form_path(provider_id):
@@ -163,7 +172,7 @@ def oidc_again(provider_id: str) -> ResponseReturnValue:
             next_page=path,
         )
     else:
-        url = identity.start_sso_reauthentication(
+        url = login.start_sso_reauthentication(
             act, provider_id=provider_id, setup=current_sso_config(), browser=_get_browser_secret()
         )
     return redirect(url, 303)
@@ -174,7 +183,7 @@ def oidc_callback(provider_id: str) -> ResponseReturnValue:
     """Handle the redirect back from the provider."""
     if _is_head():
         raise OidcError("state")
-    result = identity.complete_sso_flow(
+    result = login.complete_sso_flow(
         invitation_proof.get_actor_with_proof(),
         provider_id=provider_id,
         response=_parse_callback(),
@@ -210,13 +219,13 @@ def _is_head() -> bool:
     return str(request.environ["REQUEST_METHOD"]) == "HEAD"
 
 
-def _parse_callback() -> identity.AuthorizationResponse:
+def _parse_callback() -> login.AuthorizationResponse:
     """Parse the callback's parameters. Raises `OidcError` if one is repeated (RFC 6749 §3.1)."""
     names = ("state", "code", "iss", "error", "error_description")
     if any(len(request.args.getlist(name)) > 1 for name in names):
         raise OidcError("parameters")
     args = request.args
-    return identity.AuthorizationResponse(
+    return login.AuthorizationResponse(
         args.get("state", ""),
         args.get("code"),
         args.get("iss"),
@@ -238,7 +247,7 @@ def _render_links(
     problems: tuple[FieldError, ...] = (), form: Form | None = None, status: int = 200
 ) -> ResponseReturnValue:
     act = current_actor()
-    links = db.read(identity.list_linked_accounts, act)
+    links = db.read(list_linked_accounts, act)
     linked = {link.provider_id for link in links}
     offered = [provider for provider in _list_own_providers() if provider.id not in linked]
     page = render_template(
@@ -251,11 +260,11 @@ def _render_links(
     return page, status
 
 
-def _list_own_providers() -> tuple[identity.ProviderView, ...]:
+def _list_own_providers() -> tuple[ProviderView, ...]:
     """Return the enabled providers of the members at which the user has a seat."""
     act = current_actor()
     seats = db.fetch(_get_sso_registry().seats, act.person_id or "")
-    return db.read(identity.list_enabled_providers, act, member_ids=list(seats))
+    return db.read(list_enabled_providers, act, member_ids=list(seats))
 
 
 @route(bp, "/account/company", Permission.link_change)
@@ -269,7 +278,7 @@ def company_link(provider_id: str) -> ResponseReturnValue:
     """Check step-up authentication, then show a link to the provider."""
     form = LinkForm().bind_to("link", provider_id)
     try:
-        url = identity.start_sso_link(
+        url = login.start_sso_link(
             form.verify_step_up(),
             provider_id=provider_id,
             browser=_get_browser_secret(),
@@ -287,9 +296,9 @@ def company_unlink(link_id: str) -> ResponseReturnValue:
     """Unlink a company account."""
     form = LinkForm().bind_to("unlink", link_id)
     try:
-        db.run(identity.unlink_account, form.verify_step_up(), link_id=link_id)
+        db.run(unlink_account, form.verify_step_up(), link_id=link_id)
     except (ValidationError, StepUpRequiredError, RateLimitExceeded, Conflict) as error:
         return _render_links(collect_form_errors(form, error), form, error.status)
-    if db.fetch(identity.load_session, get_signed_in_user().token, current_actor().at) is None:
+    if db.fetch(load_session, get_signed_in_user().token, current_actor().at) is None:
         return redirect(url_for("identity.sign_in"), 303)
     return flash_and_redirect(msg("Company account unlinked."), "identity.company_links")

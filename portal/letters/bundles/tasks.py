@@ -15,7 +15,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import has_joined
 from portal.campaigns.sharing import list_strings
 from portal.core.actor import Actor, require_permission, require_private_access
 from portal.core.digest import digest_bytes
@@ -33,22 +33,17 @@ from portal.letters.record.redaction import select_exhibits
 from portal.letters.record.schedule import build_schedule_workbook, is_schedule_escaped
 from portal.letters.register import queries
 from portal.letters.verification import service as verification
-from portal.members import service as members
+from portal.members.member_merge import list_represented_ids
+from portal.members.registry.service import get_association
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.merged_entries import is_on_roll
 from portal.signoffs.receipts.pdf import render_receipt_pdf
+from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.sign_on.supporters import list_supporters
 from portal.tasks import service as tasks
-from portal.tasks.service import (
-    NextLink,
-    ProgressUnit,
-    TaskFile,
-    TaskHandler,
-    TaskProgress,
-    TaskResult,
-    TaskStep,
-)
+from portal.tasks.dto import NextLink, ProgressUnit, TaskFile, TaskStep
+from portal.tasks.runner import TaskHandler, TaskProgress, TaskResult
 
 BUNDLE_TASK: Final = "letters.bundle"
 
@@ -91,7 +86,7 @@ def make_bundle_handler(house: Installation) -> TaskHandler:
         )
         # The README lists the digests. Fetch each file twice instead of holding them all in memory.
         digests = {path: digest_bytes(paths[path]()) for path in sorted(paths)}
-        languages = ("en", "ja") if db.fetch(members.get_association).uses_japanese else ("en",)
+        languages = ("en", "ja") if db.fetch(get_association).uses_japanese else ("en",)
         readme = archive.build_readme(issue.reference, digests, rehearsal=rehearsal, languages=languages)
         paths[archive.README] = lambda: readme
         progress.step(1)
@@ -173,13 +168,13 @@ def _collect_member_files(
 ) -> dict[str, Fetch]:
     """Collect the exhibits unless the member left the campaign, and its receipt if it answered."""
     paths: dict[str, Fetch] = {}
-    if campaigns.has_joined(session, issue.campaign_id, act.member_id):
+    if has_joined(session, issue.campaign_id, act.member_id):
         paths |= _collect_exhibits(session, act, issue, house, "exhibits", is_public=True)
     current = {
-        **signoffs.current_signoffs(session, issue.round_id, act.at),
+        **tally.current_signoffs(session, issue.round_id, act.at),
         **tally.get_latest_answers(session, issue.round_id, supporters=True),
     }
-    answers = [current[member] for member in members.list_represented_ids(session, act) if member in current]
+    answers = [current[member] for member in list_represented_ids(session, act) if member in current]
     for number, signoff in enumerate(answers, 1):  # There are several if merged members both answered.
         stem = "own/receipt" if number == 1 else f"own/receipt-{number}"
         paths |= _collect_own_receipt(session, act, signoff.id, stem, house)
@@ -244,8 +239,8 @@ def _collect_receipts(
     """Collect each current sign-off with its log proof, named by roll position and ASCII member name."""
     paths: dict[str, Fetch] = {}
     receipts = signoffs.get_round_receipts(session, act, round_id=issue.round_id, vkey=house.log_key.vkey)
-    current = signoffs.current_signoffs(session, issue.round_id, act.at)
-    roll = enumerate(signoffs.get_roll(session, issue.round_id), start=1)
+    current = tally.current_signoffs(session, issue.round_id, act.at)
+    roll = enumerate(get_roll(session, issue.round_id), start=1)
     supporters = enumerate(list_supporters(session, act, round_id=issue.round_id), start=1)
     for prefix, line, signoff in (
         *((f"{n:03d}", line, current[line.member_id]) for n, line in roll if line.member_id in current),

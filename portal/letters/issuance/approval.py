@@ -26,7 +26,9 @@ from portal.signoffs.receipts.labels import CONSENT_LABELS
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.rounds import frame as frames
 from portal.signoffs.rounds.roll import build_roll_lines
-from portal.works import service as works
+from portal.works.fields.work import LISTING_LABELS, WorkListing
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.service import load_submission_rows
 
 _MAX_WORKS: Final = 2_000
 """The most that can be rendered within a request."""
@@ -150,18 +152,18 @@ def _list_works(
             "The works of the companies that sign will appear here. To include your company’s list, "
             "download this PDF again after confirming your identity."
         ), []
-    submission = works.get_latest_submission(session, view.campaign_id, member_id)
+    submission = get_latest_submission(session, view.campaign_id, member_id)
     if submission is None or submission.state == "returned":
         return msg("You have not submitted a works list."), []
     limits = {
-        listing: works.LISTING_LABELS[
+        listing: LISTING_LABELS[
             fit_consents({"listing": listing}, view.frame["addressee"])["listing"]
         ].render(language)
-        for listing in (works.WorkListing.addressee, works.WorkListing.withheld)
+        for listing in (WorkListing.addressee, WorkListing.withheld)
     }
     rows = [
-        (row.title, str(row.year or ""), limits.get(row.consent or works.WorkListing.withheld, ""))
-        for row in islice(works.load_submission_rows(session, submission.id), _MAX_WORKS)
+        (row.title, str(row.year or ""), limits.get(row.consent or WorkListing.withheld, ""))
+        for row in islice(load_submission_rows(session, submission.id), _MAX_WORKS)
     ]
     return msg(
         "Only your company’s works are shown here (%(n)s of %(total)s). Whether the letter lists them "

@@ -26,10 +26,10 @@ from portal.letters.dto import IssueView
 from portal.letters.issuance.service import SEAL_JOB, get_seal_job_key
 from portal.letters.models import TRANSITIONS, Embargo, Issue, IssueState
 from portal.letters.service import build_issue_view
-from portal.members import service as members
+from portal.members.registry.service import get_association
 from portal.signoffs import preconditions
 from portal.signoffs.rounds import returning
-from portal.tasks import service as tasks
+from portal.tasks.completion import finish_tracking
 
 MAX_REASON: Final = preconditions.MAX_REASON
 
@@ -61,7 +61,7 @@ def cancel_issue(session: Session, act: Actor, *, issue_id: str, reason: str) ->
     outcome = msg(
         "%(reference)s is void. No letter was issued with this reference number.", reference=issue.reference
     )
-    tasks.finish_tracking(session, act, key=key, said=outcome, cancelled=True)
+    finish_tracking(session, act, key=key, said=outcome, cancelled=True)
     log.append(session, act, "letters:letter:cancelled", issue_id, {"reference": issue.reference})
     session.flush()
     return build_issue_view(session, issue)
@@ -88,7 +88,7 @@ def cancel_unsealed_issues(session: Session, act: Actor) -> None:
         reason = msg(
             "The system was restored from a backup. This letter may already have been issued, so its "
             "reference number cannot be used again."
-        ).render(members.get_association(session).language)
+        ).render(get_association(session).language)
         cancel_issue(session, act, issue_id=issue_id, reason=reason)
 
 

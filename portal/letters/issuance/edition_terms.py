@@ -19,8 +19,7 @@ from portal.lib.mentions import Mention, Term, TermIndex
 from portal.members.aliases import map_aliases
 from portal.signoffs.disclosure.promises import uses_frozen_search
 from portal.signoffs.rounds.case_queries import list_roll_names
-from portal.works.service import load_submitted_titles
-from portal.works.submissions.service import map_submitters
+from portal.works.submissions.service import load_submitted_titles, map_submitters
 
 Letter = tuple[Mapping[str, Any], Sequence[ScheduledWork]]
 """A full record and its works."""

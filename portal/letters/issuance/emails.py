@@ -17,8 +17,9 @@ from portal.letters.record.supporters import list_all_named
 from portal.letters.register.emails import build_letter_context, iter_recipients
 from portal.letters.register.readers import get_original, list_signatory_ids
 from portal.letters.service import list_addressee_edition_readers
-from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
+from portal.members.registry.service import include_merge_targets
+from portal.members.seats.service import list_active_seats
 from portal.notifications import outbox
 from portal.signoffs import tally
 from portal.signoffs.requests.recipients import RequestedSigner
@@ -39,14 +40,14 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
     signatory_ids = {signatory["member"] for signatory in list_all_named(issue.record)}
     readers = list_addressee_edition_readers(session, issue.id)
     # A member can be merged before the letter is sealed. Only the merge target's users inherit its access.
-    merged_readers = members.include_merge_targets(session, readers)
+    merged_readers = include_merge_targets(session, readers)
     current_ids = list_signatory_ids(session, issue)
-    merged_ids = members.include_merge_targets(session, current_ids)
+    merged_ids = include_merge_targets(session, current_ids)
     is_open = is_link_open(session, issue.letter_id)
     supporters = get_roll(session, issue.round_id, supporters=True) if is_open else ()
     left_out_ids = {line.member_id for line in supporters} - signatory_ids
     approver_ids = _list_last_approvers(session, issue) - signatory_ids
-    senders = members.list_active_seats(session, None, *POLICY[Permission.delivery_record].roles)
+    senders = list_active_seats(session, None, *POLICY[Permission.delivery_record].roles)
     sender_ids = {seat.id for seat in senders if issue.record["addressee"]["names"]}
     originals = _attach_original(session, issue)
     emails = []

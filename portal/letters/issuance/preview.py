@@ -38,7 +38,8 @@ from portal.signoffs.rounds.frame import has_schedule
 from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
 from portal.tasks import service as tasks
-from portal.tasks.service import NextLink, TaskFile, TaskHandler, TaskProgress, TaskResult, TaskStep
+from portal.tasks.dto import NextLink, TaskFile, TaskStep
+from portal.tasks.runner import TaskHandler, TaskProgress, TaskResult
 
 DRAFT_TASK: Final = "letters.draft"
 """The background task kind that renders a long draft."""

@@ -7,14 +7,14 @@ from sqlalchemy.orm import Session
 from portal.core.i18n.messages import msg
 from portal.document.document import Block, BlockKind, Document, Section
 from portal.letters.issuance.approval import DraftTerms
-from portal.members import service as members
 from portal.members.registry.paper import get_paper
+from portal.members.registry.service import get_association
 from portal.signoffs.rounds.frame import build_consent_texts, describe_association
 
 
 def build_sample_letter(session: Session) -> tuple[DraftTerms, Document]:
     """Return the terms and text of a sample in the association's language. No access check."""
-    association = members.get_association(session)
+    association = get_association(session)
     language = association.language
     block = Block("text", BlockKind.paragraph, msg("The text of your letter goes here.").render(language))
     document = Document(

@@ -63,15 +63,19 @@ from portal.letters.seal.signer import SealKeyError, seal_pdf
 from portal.letters.service import build_issue_view, find_letter_issue, require_in_force
 from portal.letters.verification.steps import ISSUED_ENTRY_KIND
 from portal.lib.pdf.stream_cache import share_streams
-from portal.members import service as members
+from portal.members.registry.service import get_association
+from portal.members.setup.settings import get_time_zone
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import get_narrowed_answers
+from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.dto import IssuanceSnapshot, RoundView
 from portal.signoffs.rounds import closing, deferral, freezing
 from portal.signoffs.rounds.queries import find_carried_round
 from portal.tasks import service as tasks
-from portal.tasks.service import NextLink, TaskStep
+from portal.tasks.completion import finish_tracking
+from portal.tasks.dto import NextLink, TaskStep
+from portal.tasks.runner import JobProgress
 
 if TYPE_CHECKING:
     from portal.letters.seal.timestamps import TimestampAuthority
@@ -172,7 +176,7 @@ def countersign_and_issue(
         deferral.defer_newcomers(session, act, round_id, entries)
     closing.close_if_finished(session, act, round_id=round_id)
     before = signoffs.get_round_unchecked(session, round_id)
-    after = signoffs.countersign_letter(
+    after = countersign_letter(
         session,
         act,
         round_id=round_id,
@@ -345,13 +349,13 @@ def _assign_reference(session: Session, act: Actor, house: Installation) -> str:
 
     After a recovery the reference includes its series, because the lost numbers are not known.
     """
-    year = act.at.astimezone(ZoneInfo(members.get_time_zone(session, house.settings))).year
+    year = act.at.astimezone(ZoneInfo(get_time_zone(session, house.settings))).year
     session.execute(
         db.dialect_insert(session, LetterNumber).values(year=year, last=0).on_conflict_do_nothing()
     )
     counter = db.lock_row(session, LetterNumber, year)
     counter.last += 1
-    code = members.get_association(session).code
+    code = get_association(session).code
     series = "".join(f"{latest.series}-" for latest in recovery.list_recoveries(session)[-1:])
     return f"{code}-{'R-' if house.settings.rehearsal else ''}{year}-{series}{counter.last:04d}"
 
@@ -382,7 +386,7 @@ def seal_issue(act: Actor, *, issue_id: str, house: Installation, grace: timedel
     house = house.current()  # One certificate seals both editions, even if another is uploaded meanwhile.
     if (problem := house.sealer.problem(act.at)) is not None:
         raise SealKeyError(problem)
-    progress = tasks.JobProgress(get_seal_job_key(issue_id), act.at)
+    progress = JobProgress(get_seal_job_key(issue_id), act.at)
     retry_until = reserved_at + grace if grace else act.at
     sealed = _seal_with_timestamp_failover(act, record, works, house, progress, retry_until)
     progress.step(2 * len(sealed))
@@ -441,7 +445,7 @@ def _seal_with_timestamp_failover(
     record: Mapping[str, Any],
     works: list[records.ScheduledWork],
     house: Installation,
-    progress: tasks.JobProgress,
+    progress: JobProgress,
     retry_until: datetime,
 ) -> list[EditionView]:
     """Seal both editions with the first authority that timestamps both, or without after *retry_until*.
@@ -472,7 +476,7 @@ def _seal_editions(
     record: Mapping[str, Any],
     works: list[records.ScheduledWork],
     house: Installation,
-    progress: tasks.JobProgress,
+    progress: JobProgress,
     authority: TimestampAuthority | None,
 ) -> list[EditionView]:
     """Render, seal and store the editions."""
@@ -570,7 +574,7 @@ def _register_editions(
             "%(reference)s has been issued without a time stamp because none could be obtained.",
             reference=issue.reference,
         )
-    tasks.finish_tracking(session, act, key=get_seal_job_key(issue_id), said=outcome)
+    finish_tracking(session, act, key=get_seal_job_key(issue_id), said=outcome)
     supplements.complete_addition(session, act, issue)
     notify_issued(session, act, issue, sealed)
 

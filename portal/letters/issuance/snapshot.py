@@ -9,7 +9,7 @@ from zoneinfo import ZoneInfo
 
 from sqlalchemy.orm import Session
 
-from portal.campaigns.service import list_participants
+from portal.campaigns.participation import list_participants
 from portal.campaigns.signing_rounds import list_staying_exhibits
 from portal.core.actor import Actor
 from portal.core.i18n.messages import get_localized_text, msg
@@ -32,8 +32,9 @@ from portal.letters.record.redaction import find_disclosing_fields
 from portal.letters.record.supporters import list_all_named
 from portal.letters.register import case_names, queries
 from portal.members import names
-from portal.members import service as members
 from portal.members.aliases import map_aliases
+from portal.members.registry.service import member_names
+from portal.members.setup.settings import get_time_zone
 from portal.signoffs.answers.entry import describe_location, describe_names, describe_signer
 from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.disclosure.promises import list_promised_ids, map_told_ids, uses_frozen_search
@@ -44,7 +45,8 @@ from portal.signoffs.sign_on.supporters import Supporter, list_supporters
 from portal.signoffs.signed_works.marks import load_marks
 from portal.signoffs.signed_works.snapshots import build_round_schedule, list_removed_titles
 from portal.works.fields.printing import get_printed_kind, list_printed_identifiers
-from portal.works.service import get_latest_submissions_for, load_submitted_titles
+from portal.works.submissions.latest import get_latest_submissions_for
+from portal.works.submissions.service import load_submitted_titles
 
 
 def build_reviewed_record(
@@ -78,7 +80,7 @@ def build_reviewed_record(
             for edition in editions.list_editions(full)
         },
         signoffs={signoff.member_id: signoff for signoff in signoffs},
-        company_names=members.member_names(session, company_ids),
+        company_names=member_names(session, company_ids),
         promised_ids=list_promised_ids(session, campaign_id),
         keep=keep,
         told_ids=map_told_ids(
@@ -99,7 +101,7 @@ def _build_draft(
     lines = names.sort_members(
         [line for line in frozen.roll if line.member_id in by_member], frozen.frame["order"]
     )
-    zone = members.get_time_zone(session, house.settings)
+    zone = get_time_zone(session, house.settings)
     signatories = [_build_signatory(line, by_member[line.member_id], frozen, zone) for line in lines]
     works = _collect_works(session, frozen, [line.member_id for line in lines])
     earlier = list(_load_earlier_letters(session, frozen.frame))
@@ -298,7 +300,7 @@ def build_unsent_record(
     listed: Sequence[records.ScheduledWork] = (),
 ) -> dict[str, Any]:
     """Return a draft record of a letter that has no round yet, by default without signatories or works."""
-    letter = _build_letter_content(act, planned, None, house, members.get_time_zone(session, house.settings))
+    letter = _build_letter_content(act, planned, None, house, get_time_zone(session, house.settings))
     full = records.build_full_record(letter, signatories, listed, salt=secrets.token_hex(32))
     if original := planned.frame.get("supplements"):
         full["supplements"] = queries.describe_supplemented_letter(session, original)

@@ -15,9 +15,10 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.campaigns.choices import narrow_consents
+from portal.campaigns.participation import list_participants
 from portal.core.actor import Actor
 from portal.core.i18n.messages import SOURCE_LANGUAGE, match_language, msg
-from portal.identity import service as identity
+from portal.identity.people.service import get_people
 from portal.letters import timeline
 from portal.letters.record.schema import ScheduledWork
 from portal.signoffs import service as signoffs
@@ -30,6 +31,7 @@ from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.receipts import labels
 from portal.signoffs.rounds.deferral import get_deferrals
 from portal.signoffs.rounds.earlier_signers import list_dropped_companies
+from portal.signoffs.rounds.extension import get_deadline_extensions
 from portal.signoffs.rounds.frame import get_assurance, has_schedule
 from portal.signoffs.sign_on.supporters import Supporter
 from portal.signoffs.voiding.service import list_voided_approvals
@@ -110,7 +112,7 @@ def _summarize_extensions(session: Session, round_id: str) -> dict[str, Any]:
     """Return the deadline's ``extensions``, if any: from ``earlier`` to ``later``, made ``at``."""
     extensions = [
         {"earlier": _format_utc(item.earlier), "later": _format_utc(item.later), "at": _format_utc(item.at)}
-        for item in signoffs.get_deadline_extensions(session, [round_id]).get(round_id, ())
+        for item in get_deadline_extensions(session, [round_id]).get(round_id, ())
     ]
     return {"extensions": extensions} if extensions else {}
 
@@ -133,7 +135,7 @@ def _summarize_procedure(session: Session, frozen: IssuanceSnapshot) -> dict[str
     ``sender`` has a ``name`` and whether that person ``countersigned``. It is null if the system opened the
     round.
     """
-    person = identity.get_people(session, [frozen.opened_by])[frozen.opened_by] if frozen.opened_by else None
+    person = get_people(session, [frozen.opened_by])[frozen.opened_by] if frozen.opened_by else None
     officers = {signature.person_id for signature in frozen.countersignatures}
     return {
         "assurance": get_assurance(frozen.frame).value,
@@ -208,7 +210,7 @@ def _summarize_history(
     }
     rounds = signoffs.list_campaign_rounds(session, act, campaign_id=campaign_id)
     events = timeline.list_campaign_events(
-        session, act, campaign, campaigns.list_participants(session, campaign_id), rounds
+        session, act, campaign, list_participants(session, campaign_id), rounds
     )
     return {
         "stages": [

@@ -10,8 +10,8 @@ from sqlalchemy.orm import Session
 from portal.core.i18n.dates import get_babel_locale
 from portal.core.i18n.messages import msg
 from portal.letters.preflight.findings import Finding
-from portal.members import service as members
 from portal.members.names import printed_name
+from portal.members.registry.service import get_default_country
 
 
 def check_countries(session: Session, full: Mapping[str, Any]) -> Iterator[Finding]:
@@ -24,7 +24,7 @@ def check_countries(session: Session, full: Mapping[str, Any]) -> Iterator[Findi
         for entry in full["signatories"]["named"]
         if "ja" not in entry["names"] and _is_japan(entry.get("location", {}))
     ]
-    if names and members.get_default_country(session) != "JP":
+    if names and get_default_country(session) != "JP":
         message = msg(
             "Japan will be printed as the country of: %(names)s. Earlier versions of Rensho filled it in by "
             "default. If it is wrong, correct it under “Members”. A letter that is already out for signature "

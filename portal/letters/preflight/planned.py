@@ -17,11 +17,12 @@ from portal.letters.record import schema as records
 from portal.members import names
 from portal.signoffs import tally
 from portal.signoffs.dto import IssuanceSnapshot, RollLine
-from portal.signoffs.quorum.evaluation import VoteChoice, describe_quorum_rule, evaluate_quorum
+from portal.signoffs.quorum.evaluation import VoteChoice, evaluate_quorum
+from portal.signoffs.quorum.rules import describe_quorum_rule
 from portal.signoffs.rounds import frame
 from portal.signoffs.rounds.preflight import PlannedLetter
-from portal.works import service as works
 from portal.works.fields.printing import get_printed_kind, list_printed_identifiers
+from portal.works.submissions.service import load_submission_rows
 
 MAX_LOADED_WORKS: Final = 2_000
 """Above this total, each list is reduced to its largest rows and any unprintable one."""
@@ -93,7 +94,7 @@ def _load_works(session: Session, submission_id: str) -> list[records.ScheduledW
             consent=records.Consent(row.consent or records.Consent.withheld),
             creators=row.creators,
         )
-        for row in works.load_submission_rows(session, submission_id)
+        for row in load_submission_rows(session, submission_id)
     ]
 
 

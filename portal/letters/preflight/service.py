@@ -41,14 +41,15 @@ from portal.letters.record import schema as records
 from portal.letters.record.supporters import list_supporters
 from portal.letters.register import queries
 from portal.lib.company_names import get_base_key
-from portal.members import service as members
 from portal.members.aliases import map_aliases
+from portal.members.registry.service import get_association
+from portal.members.setup.settings import get_time_zone
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.company_names import format_name
 from portal.signoffs.answers.signer_names import describe_unconfirmed_signers
 from portal.signoffs.dto import IssuanceSnapshot
 from portal.signoffs.offline.queries import list_pending_withdrawals
-from portal.signoffs.quorum.evaluation import LocalizedName
+from portal.signoffs.quorum.rules import LocalizedName
 from portal.signoffs.rounds import frame, freezing, progress
 from portal.signoffs.rounds.preflight import PlannedLetter
 from portal.signoffs.rounds.roll import build_roll, parse_rule_for_roll
@@ -296,7 +297,7 @@ def check_snapshot(
         works,
         is_final=is_final,
         choice=choice,
-        opened_on=view.opened_at.astimezone(ZoneInfo(members.get_time_zone(session, house.settings))).date(),
+        opened_on=view.opened_at.astimezone(ZoneInfo(get_time_zone(session, house.settings))).date(),
         seal=check_seal(house, act.at, is_final=is_final),
         mentions=(*passages, *disclosure.check_fixed_omissions(full, works)),
     )
@@ -365,4 +366,4 @@ def _check_supplement(session: Session, letter_frame: Mapping[str, Any]) -> Iter
 def _add_sample_reference(session: Session, full: Mapping[str, Any], house: Installation) -> dict[str, Any]:
     """Give a draft a reference of the real length, so that it is laid out as the letter will be."""
     series = f"{house.log_key.series}-" if house.log_key.series else ""
-    return snapshot.add_reference(full, f"{members.get_association(session).code}-R-0000-{series}0000", house)
+    return snapshot.add_reference(full, f"{get_association(session).code}-R-0000-{series}0000", house)

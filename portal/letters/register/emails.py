@@ -13,8 +13,10 @@ from portal.core.permissions import Role
 from portal.identity.people.email_addresses import address_key
 from portal.letters.models import Issue
 from portal.letters.record.supporters import list_all_named
-from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
+from portal.members.dto import Recipient
+from portal.members.registry.service import include_merge_targets
+from portal.members.seats.service import list_active_seats
 from portal.signoffs import tally
 from portal.signoffs.emails import notify_staff
 from portal.signoffs.requests.recipients import RequestedSigner, list_round_recipients
@@ -22,11 +24,11 @@ from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.service import get_round_unchecked
 
 
-def iter_recipients(session: Session, round_id: str) -> Iterator[tuple[str | None, members.Recipient]]:
+def iter_recipients(session: Session, round_id: str) -> Iterator[tuple[str | None, Recipient]]:
     """Yield everyone who is emailed about a round's letter, with their member's id or None for staff."""
-    for seat in members.list_active_seats(session, None):
-        yield None, members.Recipient(seat.id, seat.email, seat.language, seat.person_name, {})
-    roll = members.include_merge_targets(session, (line.member_id for line in get_roll(session, round_id)))
+    for seat in list_active_seats(session, None):
+        yield None, Recipient(seat.id, seat.email, seat.language, seat.person_name, {})
+    roll = include_merge_targets(session, (line.member_id for line in get_roll(session, round_id)))
     supporter_ids = [line.member_id for line in get_roll(session, round_id, supporters=True)]
     history = tally.list_signoff_history(session, round_id) if supporter_ids else ()
     approves = {signoff.member_id: signoff.approves for signoff in history if not signoff.is_after_numbering}
@@ -38,7 +40,7 @@ def iter_recipients(session: Session, round_id: str) -> Iterator[tuple[str | Non
             yield member_id, recipient
 
 
-def build_letter_context(issue: Issue, recipient: members.Recipient) -> dict[str, Any]:
+def build_letter_context(issue: Issue, recipient: Recipient) -> dict[str, Any]:
     """Return the template context that all emails about an issued letter share."""
     addressee = issue.record["addressee"]
     return {

@@ -15,7 +15,7 @@ from functools import lru_cache
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import list_participants
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.evidence.offers import list_offered_titles
 from portal.letters.issuance.snapshot import deserialize_scheduled_work
@@ -24,13 +24,12 @@ from portal.letters.record import editions, schema
 from portal.letters.record.redaction import list_member_names
 from portal.letters.register import case_names, queries
 from portal.lib.title_keys import fold
-from portal.members import service as members
 from portal.members.aliases import map_aliases
+from portal.members.registry.service import roll_members
 from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.disclosure.passages import list_party_names
 from portal.signoffs.rounds import case_queries
-from portal.works.service import load_submitted_titles
-from portal.works.submissions.service import map_submitters
+from portal.works.submissions.service import load_submitted_titles, map_submitters
 
 _Index = tuple[Matcher, Mapping[str, set[str]]]
 """A matcher, and the IDs of the companies that each folded term belongs to."""
@@ -69,10 +68,10 @@ def _get_original_reference(issue: Issue) -> str:
 @db.cached_query
 def _load_index(session: Session, campaign_id: str, shown_ids: tuple[str, ...]) -> _Index:
     """Index the case's names and titles. Those that the issues *shown_ids* make public are not matched."""
-    participants = campaigns.list_participants(session, campaign_id)
+    participants = list_participants(session, campaign_id)
     names = case_queries.list_roll_names(session, campaign_id) | {
         (member.member_id, name)
-        for member in members.roll_members(session, [participant.member_id for participant in participants])
+        for member in roll_members(session, [participant.member_id for participant in participants])
         for name in member.names.values()
     }
     aliases = map_aliases(session)

@@ -37,7 +37,7 @@ from portal.letters.register.addenda import (
 )
 from portal.letters.register.signatures import list_signatures
 from portal.members.member_merge import map_merged_ids
-from portal.members.service import get_association
+from portal.members.registry.service import get_association
 from portal.signoffs import tally
 
 _HIDDEN_TEXT: Final = {"en": "(Text not shown in this edition)", "ja": "（この版では内容を掲げません）"}

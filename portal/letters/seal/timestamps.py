@@ -25,7 +25,7 @@ from asn1crypto import cms, core, tsp
 from cryptography import x509
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.config.timestamps import TsaAccount, get_origin
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import LazyMessage, msg

@@ -44,12 +44,8 @@ from portal.letters.verification.steps import (
     extract_logged_certificates,
     format_archive_subject,
 )
-from portal.letters.verification.verifier import (
-    Verdict,
-    check_register,
-    get_step_title,
-    verify_in_subprocess,
-)
+from portal.letters.verification.verdict import Verdict, get_step_title
+from portal.letters.verification.verifier import check_register, verify_in_subprocess
 
 EXPIRY_WARNING = timedelta(days=30)
 MAX_UPLOAD = 48 << 20

@@ -48,26 +48,9 @@ from portal.letters.verification.verdict import (
     VerificationStatus,
     VerificationStep,
     deserialize_verdict,
-    get_step_title,
     serialize_verdict,
 )
 from portal.lib.sandbox import build_child_environment, run_sandbox
-
-__all__ = [
-    "MAX_BYTES",
-    "VERIFY_CPU_SECONDS",
-    "RegisteredFile",
-    "StepName",
-    "StepOutcome",
-    "Verdict",
-    "VerificationStatus",
-    "VerificationStep",
-    "check_register",
-    "get_step_title",
-    "handle_sandbox_request",
-    "start_sandbox",
-    "verify_in_subprocess",
-]
 
 _WAIT_PER_CPU_SECOND: Final = 30
 """Default seconds of wall time per second of the CPU limit. It only ends a subprocess that hangs."""

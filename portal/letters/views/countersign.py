@@ -17,7 +17,7 @@ from portal.letters.preflight import publication
 from portal.letters.preflight import service as preflight
 from portal.letters.preflight.contents import LetterContents
 from portal.letters.views.base import bp
-from portal.members import service as members
+from portal.members.seats.service import list_active_seats
 from portal.signoffs import tally
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
 from portal.signoffs.dto import RollLine, RoundView
@@ -78,7 +78,7 @@ def _build_countersign_panel(
     may_issue = (
         is_complete and bool(issue_form) and current_actor().may(Permission.letter_issue) and not is_held
     )
-    officers = {seat.person_id for seat in db.fetch(members.list_active_seats, None, Role.officer)}
+    officers = {seat.person_id for seat in db.fetch(list_active_seats, None, Role.officer)}
     signed = {signature.person_id for signature in countersigning.signatures} if countersigning else set()
     return _CountersignPanel(
         is_complete=is_complete,

@@ -23,8 +23,9 @@ from portal.letters.issuance.preview import render_signer_preview
 from portal.letters.issuance.sample import build_sample_letter
 from portal.letters.views.base import bp
 from portal.lib.pdf.image_resize import resize_to_preview
-from portal.members import service as members
 from portal.members.registry.paper import get_paper
+from portal.members.registry.service import get_association
+from portal.members.setup.settings import get_time_zone
 from portal.signoffs.countersigning import signatures
 from portal.web.access import public, route
 from portal.web.context import current_actor
@@ -69,7 +70,7 @@ class LetterheadForm(Form):
 @route(bp, "/association/letterhead", Permission.association_edit, methods=("GET", "POST"))
 def head() -> ResponseReturnValue:
     """Show and update the paper and images of letters."""
-    act, association = current_actor(), db.fetch(members.get_association)
+    act, association = current_actor(), db.fetch(get_association)
     form = LetterheadForm(paper=db.fetch(get_paper), logo_only=association.settings.get("logo_only"))
     if form.validate_on_submit():
         uploads = form.uploaded_images
@@ -101,7 +102,7 @@ def head_picture() -> ResponseReturnValue:
     act, installation = current_actor(), current_installation()
     if "page" in request.args:
         terms, document = db.fetch(build_sample_letter)
-        zone = db.fetch(members.get_time_zone, installation.settings)
+        zone = db.fetch(get_time_zone, installation.settings)
         return send_page_picture(
             digest_of([terms.frame, document.digest, f"{act.at:%F %H}"]),
             lambda: render_signer_preview(terms, document, act.at, installation, zone),

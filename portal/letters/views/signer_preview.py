@@ -26,14 +26,16 @@ from portal.letters.signer_summary import (
     get_sealed_paragraph,
 )
 from portal.letters.views.base import bp, send_download
-from portal.members import service as members
+from portal.members.setup.settings import get_time_zone
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.exhibits import as_link_reader, get_exhibit_file
 from portal.signoffs.answers.participation import get_own_stage
 from portal.signoffs.answers.signing_page import SigningPage
 from portal.signoffs.dto import RoundView
-from portal.signoffs.requests.service import LinkView, find_signer, get_granted_request
+from portal.signoffs.requests.dto import LinkView
+from portal.signoffs.requests.service import find_signer, get_granted_request
 from portal.signoffs.requests.stage import get_stage
+from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.signed_names import apply_current_names
 from portal.signoffs.views.links import with_link
 from portal.web.access import public, route
@@ -117,9 +119,9 @@ def _send_preview(act: Actor, view: RoundView | DraftTerms) -> ResponseReturnVal
             for_comments=isinstance(view, DraftTerms),
         )
     installation = current_installation()
-    zone = db.fetch(members.get_time_zone, installation.settings)
+    zone = db.fetch(get_time_zone, installation.settings)
     roll = (
-        db.fetch(apply_current_names, db.fetch(signoffs.get_roll, view.id))
+        db.fetch(apply_current_names, db.fetch(get_roll, view.id))
         if isinstance(view, RoundView) and "issuers" in view.frame
         else ()
     )

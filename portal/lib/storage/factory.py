@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.extras import S3
 from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore

@@ -10,8 +10,17 @@ from wtforms import DateField, HiddenField, RadioField, StringField, TextAreaFie
 from wtforms.validators import InputRequired, Length, Optional
 
 from portal.core.permissions import Permission
-from portal.members import service as members
-from portal.members.authority_rules import MAX_BASIS_LENGTH, MAX_BYTES, MAX_FILES, MAX_REASON
+from portal.members.authority_rules import (
+    KIND_LABELS,
+    MAX_BASIS_LENGTH,
+    MAX_BYTES,
+    MAX_FILES,
+    MAX_REASON,
+    AuthorityBasis,
+    AuthorityKind,
+    list_authority_kinds,
+)
+from portal.members.seats.authority import EvidenceUpload
 from portal.web.context import current_language
 from portal.web.forms import Form, StepUpForm, validate_year
 from portal.web.jinja.filters import get_user_timezone
@@ -41,19 +50,17 @@ class AuthorityClaimForm(StepUpForm):
 
     def set_choices(self, *, staff: bool) -> None:
         """Set the choices of basis for staff or for a member's users."""
-        kinds = members.list_authority_kinds(staff=staff)
-        self.kind.choices = [
-            (kind.value, members.KIND_LABELS[kind].render(current_language())) for kind in kinds
-        ]
+        kinds = list_authority_kinds(staff=staff)
+        self.kind.choices = [(kind.value, KIND_LABELS[kind].render(current_language())) for kind in kinds]
         if len(kinds) == 1:
             self.kind.data = kinds[0].value
 
     @property
-    def basis(self) -> members.AuthorityBasis:
+    def basis(self) -> AuthorityBasis:
         """The submitted basis. An unknown kind becomes ``stated``, which validation rejects."""
-        kinds = {kind.value: kind for kind in members.AuthorityKind}
-        return members.AuthorityBasis(
-            kinds.get(self.kind.data or "", members.AuthorityKind.stated),
+        kinds = {kind.value: kind for kind in AuthorityKind}
+        return AuthorityBasis(
+            kinds.get(self.kind.data or "", AuthorityKind.stated),
             self.words.data or "",
             self.document_date.data,
             _get_end_of_day(self.valid_until.data),
@@ -92,13 +99,13 @@ class AuthorityWithdrawalForm(StepUpForm):
     reason = TextAreaField(_l("Reason"), [Optional(), Length(max=MAX_REASON)])
 
 
-def read_evidence_uploads(field: MultipleFileField) -> list[members.EvidenceUpload]:
+def read_evidence_uploads(field: MultipleFileField) -> list[EvidenceUpload]:
     """Return the uploaded files, reading only enough to detect that a limit is exceeded.
 
     That is at most one byte over the size limit and one file over the count limit.
     """
     uploads = [upload for upload in field.data or () if getattr(upload, "filename", "")]
     return [
-        members.EvidenceUpload(upload.filename, upload.stream.read(MAX_BYTES + 1))
+        EvidenceUpload(upload.filename, upload.stream.read(MAX_BYTES + 1))
         for upload in uploads[: MAX_FILES + 1]
     ]

@@ -15,7 +15,7 @@ from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
-from portal.members import service as members
+from portal.members.registry.saved_columns import get_saved_columns, save_columns
 from portal.table_imports.spreadsheets.table import ReadError
 from portal.table_imports.tables.choices import ImportChoices
 from portal.table_imports.tables.report import ImportReport
@@ -98,7 +98,7 @@ def read_submitted_list(
         file = _decode_carried_file() if was_previewed else None
         is_separate = is_separate and file is not None
     form = request.form if was_previewed else {}
-    saved = db.fetch(members.get_saved_columns, schema.name)
+    saved = db.fetch(get_saved_columns, schema.name)
     previous = read_previous_choices(form, schema, saved)
     source = text if file is None else file
     problems: tuple[FieldError, ...] = ()
@@ -152,7 +152,7 @@ def _save_changed_columns(
     }
 
     def save(session: Session, _act: Actor) -> None:
-        members.save_columns(session, schema.name, changed, after.header_cells)
+        save_columns(session, schema.name, changed, after.header_cells)
 
     if changed:
         db.run(save, current_actor())

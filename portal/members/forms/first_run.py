@@ -6,8 +6,8 @@ from flask_babel import lazy_gettext as _l
 from wtforms import PasswordField, RadioField, SelectField, StringField
 from wtforms.validators import InputRequired, Length
 
-from portal.members import service as members
 from portal.members.forms.settings import TimeZoneField
+from portal.members.setup.first_run import SetupAnswers
 from portal.web.forms import Form
 from portal.web.layout import LANGUAGE_NAMES
 
@@ -42,9 +42,9 @@ class SetupForm(Form):
     )
     officer_title = StringField(_l("Countersigner’s job title"), [Length(max=120)])
 
-    def to_answers(self, default_zone: str) -> members.SetupAnswers:
+    def to_answers(self, default_zone: str) -> SetupAnswers:
         """Return the submitted values. *default_zone* applies if the form had no time zone field."""
-        return members.SetupAnswers(
+        return SetupAnswers(
             name=self.name.data,
             email=self.email.data.strip(),
             password=self.password.data,

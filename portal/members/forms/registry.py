@@ -21,8 +21,9 @@ from wtforms.validators import InputRequired, Length, NumberRange, Optional, Val
 from wtforms.widgets import CheckboxInput, ListWidget
 
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Permission, Role
-from portal.members import service as members
+from portal.members.dto import ROLE_LABELS, MemberView
 from portal.members.forms.replacement import ReplacementForm
+from portal.members.registry.validation import MemberRow, member_row
 from portal.web.context import current_language
 from portal.web.forms import Form, StepUpForm
 from portal.web.imports import TABLE_FILE_TYPES
@@ -44,7 +45,7 @@ class CheckboxesField(SelectMultipleField):  # type: ignore[misc]  # WTForms has
         """Set the choices to the staff roles or the member roles, excluding those in *without*."""
         self.choices = [
             (role.value, f"{name.render(current_language())} – {description.render(current_language())}")
-            for role, (name, description) in members.ROLE_LABELS.items()
+            for role, (name, description) in ROLE_LABELS.items()
             if role in (STAFF_ROLES if staff else MEMBER_ROLES) and role not in without
         ]
 
@@ -83,15 +84,15 @@ class MemberForm(Form):
     besides = HiddenField()
 
     @property
-    def row(self) -> members.MemberRow:
+    def row(self) -> MemberRow:
         """The submitted values as a `MemberRow`."""
         texts = {
             name: field.data or "" for name, field in self._fields.items() if isinstance(field.data, str)
         }
-        return members.member_row(texts, weight=self.weight.data, default_country="")
+        return member_row(texts, weight=self.weight.data, default_country="")
 
     @classmethod
-    def from_view(cls, view: members.MemberView) -> MemberForm:
+    def from_view(cls, view: MemberView) -> MemberForm:
         """Return the form prefilled with a member's current values and digest."""
         return cls(
             kind=view.kind,

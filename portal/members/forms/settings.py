@@ -20,8 +20,10 @@ from wtforms.validators import InputRequired, Length, NumberRange, Optional, Val
 from portal.core.assurance import Assurance
 from portal.core.i18n.dates import list_time_zones
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.dto import AssociationView
+from portal.members.invitations.schedule import get_invitation_reminder_days, parse_reminder_days
 from portal.members.registry.cells import find_member_country
+from portal.members.setup.settings import VOTE_LAST_DAY, get_max_vote_reminders, get_vote_reminder_days
 from portal.web.context import current_language
 from portal.web.forms import Form, StepUpForm
 from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
@@ -59,11 +61,11 @@ class SettingsForm(Form):
         return {}
 
     @classmethod
-    def _get_initial_values(cls, view: members.AssociationView) -> dict[str, Any]:
+    def _get_initial_values(cls, view: AssociationView) -> dict[str, Any]:
         return {"shown": view.digest}
 
     @classmethod
-    def from_view(cls, view: members.AssociationView | None) -> Self:
+    def from_view(cls, view: AssociationView | None) -> Self:
         """Return the form prefilled with the current values and their digest, if there are any."""
         return cls(**(cls._get_initial_values(view) if view else {}))
 
@@ -112,7 +114,7 @@ class AssociationDetailsForm(SettingsForm):
         }
 
     @classmethod
-    def _get_initial_values(cls, view: members.AssociationView) -> dict[str, Any]:
+    def _get_initial_values(cls, view: AssociationView) -> dict[str, Any]:
         return super()._get_initial_values(view) | {
             "name_en": view.names.get("en", ""),
             "name_ja": view.names.get("ja", ""),
@@ -133,44 +135,44 @@ class ReminderSettingsForm(SettingsForm):
     vote_reminders = StringField(
         _l("Signer reminders (days before the deadline)"),
         [Length(max=40)],
-        default=_format_days(members.get_vote_reminder_days({})),
+        default=_format_days(get_vote_reminder_days({})),
     )
     vote_reminders_most = IntegerField(
         _l("Maximum reminders per company per signing round"),
         [Optional(), NumberRange(min=0, max=20)],
-        default=members.get_max_vote_reminders({}),
+        default=get_max_vote_reminders({}),
     )
     reminders = StringField(
         _l("Invitation reminders (days after sending)"),
         [Length(max=40)],
-        default=_format_days(members.get_invitation_reminder_days({})),
+        default=_format_days(get_invitation_reminder_days({})),
     )
 
     def validate_reminders(self, field: Field) -> None:
         """Accept a list of days or an empty value."""
-        if problem := members.parse_reminder_days(field.data or "")[1]:
+        if problem := parse_reminder_days(field.data or "")[1]:
             raise ValidationError(problem.render(current_language()))
 
     def validate_vote_reminders(self, field: Field) -> None:
         """Accept a list of days or an empty value."""
-        if problem := members.parse_reminder_days(field.data or "", members.VOTE_LAST_DAY)[1]:
+        if problem := parse_reminder_days(field.data or "", VOTE_LAST_DAY)[1]:
             raise ValidationError(problem.render(current_language()))
 
     @property
     def choices(self) -> dict[str, Any]:
-        vote_days = members.parse_reminder_days(self.vote_reminders.data or "", members.VOTE_LAST_DAY)[0]
+        vote_days = parse_reminder_days(self.vote_reminders.data or "", VOTE_LAST_DAY)[0]
         return super().choices | {
-            "invitation_reminders": list(members.parse_reminder_days(self.reminders.data or "")[0]),
+            "invitation_reminders": list(parse_reminder_days(self.reminders.data or "")[0]),
             "vote_reminders": list(vote_days),
             "vote_reminders_most": self.vote_reminders_most.data,
         }
 
     @classmethod
-    def _get_initial_values(cls, view: members.AssociationView) -> dict[str, Any]:
+    def _get_initial_values(cls, view: AssociationView) -> dict[str, Any]:
         return super()._get_initial_values(view) | {
-            "reminders": _format_days(members.get_invitation_reminder_days(view.settings)),
-            "vote_reminders": _format_days(members.get_vote_reminder_days(view.settings)),
-            "vote_reminders_most": members.get_max_vote_reminders(view.settings),
+            "reminders": _format_days(get_invitation_reminder_days(view.settings)),
+            "vote_reminders": _format_days(get_vote_reminder_days(view.settings)),
+            "vote_reminders_most": get_max_vote_reminders(view.settings),
         }
 
 
@@ -192,7 +194,7 @@ class SigningRulesForm(SettingsForm):
         }
 
     @classmethod
-    def _get_initial_values(cls, view: members.AssociationView) -> dict[str, Any]:
+    def _get_initial_values(cls, view: AssociationView) -> dict[str, Any]:
         return super()._get_initial_values(view) | {
             "two_people": bool(view.settings.get("two_people")),
             "officers_apart": bool(view.settings.get("officers_apart")),

@@ -22,7 +22,10 @@ from portal.core.errors import Conflict, FieldError, NotFound, PortalError, Vali
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
 from portal.core.state_machine import transition
-from portal.identity import service as identity
+from portal.identity.people.credentials import is_covered_by_sso, set_first_password
+from portal.identity.people.service import create_person, find_person, get_people
+from portal.identity.sessions import open_session
+from portal.identity.sso.login import SsoInvitation
 from portal.members.authority_rules import MAX_REASON
 from portal.members.dto import AcceptedInvitation, InvitationView, SeatView
 from portal.members.invitations.dto import (
@@ -90,7 +93,7 @@ def lock_open_invitation(session: Session, act: Actor, hashed: str) -> Invitatio
     """
     row = lock_pending_invitation(session, act, hashed)
     if _is_letter_link(session, hashed) and act.proven_invitation != hashed:
-        invitee = identity.find_person(session, row.email)
+        invitee = find_person(session, row.email)
         if invitee is None or invitee.id != act.person_id:
             raise Conflict(msg("Confirm your email address before you answer this invitation."))
     return row
@@ -127,7 +130,7 @@ def accept_invitation(
     only ever used emailed codes counts as new.
     """
     row = lock_open_invitation_by_token(session, act, token)
-    person = identity.find_person(session, row.email)
+    person = find_person(session, row.email)
     if act.person_id is not None and (person is None or person.id != act.person_id):
         raise Conflict(msg("This invitation is for a different account. Sign out, then open the link again."))
     if act.person_id is None and find_account(session, row.email) is not None:
@@ -136,23 +139,23 @@ def accept_invitation(
     if person is None and (problem := get_invitee_name_error(name or row.name)):
         raise ValidationError([FieldError("name", problem)])
     if person is None or act.person_id is None:
-        if _is_letter_link(session, hash_token(token)) and identity.is_covered_by_sso(
+        if _is_letter_link(session, hash_token(token)) and is_covered_by_sso(
             session, member_id=row.member_id or "", email=row.email
         ):
             raise Conflict(msg("Accept this invitation with your company account."))
         if password is None:
             raise ValidationError([FieldError("password", msg("Choose a password."))])
         if person is None:
-            person = identity.create_person(
+            person = create_person(
                 session, act, email=row.email, name=name or row.name, language=act.language, password=password
             )
         else:
-            identity.set_first_password(
+            set_first_password(
                 session, replace(act, person_id=person.id), person_id=person.id, password=password
             )
     seat = grant_invited_seat(session, replace(act, person_id=person.id), row)
     if act.person_id is None:
-        grant = identity.open_session(
+        grant = open_session(
             session, act, person_id=person.id, seat_id=seat.id, factors=[Factor(FactorKind.password, act.at)]
         )
     return AcceptedInvitation(person.id, seat.id, row.member_id, grant)
@@ -162,7 +165,7 @@ def find_own_signer_invitation(session: Session, act: Actor) -> str | None:
     """Return the hash of a letter's link that invites the signed-in user to sign for their company."""
     if act.person_id is None or act.member_id is None or act.grant:
         return None
-    email = identity.get_people(session, [act.person_id])[act.person_id].email
+    email = get_people(session, [act.person_id])[act.person_id].email
     query = select_open_invitations(email, act.member_id, act.at).join(InvitationLink)
     rows = session.execute(query.add_columns(InvitationLink.token_hash)).all()
     return next((hashed for row, hashed in rows if Role.signatory in row.roles), None)
@@ -240,7 +243,7 @@ class SsoRegistryAdapter:
         """Return the person's active seat IDs by member ID (None for the association)."""
         return {seat.member_id: seat.id for seat in list_person_seats(session, person_id)}
 
-    def invited(self, session: Session, act: Actor, token_hash: str) -> identity.SsoInvitation | None:
+    def invited(self, session: Session, act: Actor, token_hash: str) -> SsoInvitation | None:
         """Return the invitation with this token hash, if it can currently be accepted."""
         try:
             row = lock_pending_invitation(session, act, token_hash)
@@ -248,9 +251,7 @@ class SsoRegistryAdapter:
             return None
         if not row.roles:
             return None
-        return identity.SsoInvitation(
-            row.member_id, row.email, row.name, find_account(session, row.email) is not None
-        )
+        return SsoInvitation(row.member_id, row.email, row.name, find_account(session, row.email) is not None)
 
     def accept(self, session: Session, act: Actor, token_hash: str) -> str:
         """Accept the invitation for the actor and return the seat ID."""

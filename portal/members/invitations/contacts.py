@@ -10,8 +10,8 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
+from portal.identity.people.service import get_people
 from portal.members.contact_language import guess_contact_language
 from portal.members.dto import InvitationView, MemberView
 from portal.members.invitations.overview import JoinState, JoinStatus, get_join_statuses
@@ -41,7 +41,7 @@ def list_contacts_to_invite(
     }
     own_key = None
     if act.person_id and not can_join_without_account(session):
-        own_key = address_key(identity.get_people(session, [act.person_id])[act.person_id].email)
+        own_key = address_key(get_people(session, [act.person_id])[act.person_id].email)
     return tuple(
         member
         for member in list_members(session, act)

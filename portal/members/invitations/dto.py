@@ -8,7 +8,8 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.permissions import Role
-from portal.identity import service as identity
+from portal.identity.people.credentials import has_credentials
+from portal.identity.people.service import PersonView, find_person
 from portal.members.dto import InvitationView
 from portal.members.invitations.revocation import message_key
 from portal.members.invitations.schedule import get_invitation_reminder_days, next_reminder
@@ -77,12 +78,12 @@ def build_invitation_views(session: Session, rows: Iterable[Invitation]) -> tupl
     return tuple(build_invitation_view(session, row, outcomes.get(keys[row.id])) for row in invitations)
 
 
-def find_account(session: Session, email: str) -> identity.PersonView | None:
+def find_account(session: Session, email: str) -> PersonView | None:
     """Return the person with this address, unless they have only used emailed codes.
 
     Such a person has no credentials and never had a seat, so there is no access to take over.
     """
-    person = identity.find_person(session, email)
-    if person is None or person.disabled or identity.has_credentials(session, person.id):
+    person = find_person(session, email)
+    if person is None or person.disabled or has_credentials(session, person.id):
         return person
     return person if session.scalar(sa.select(sa.exists().where(Seat.person_id == person.id))) else None

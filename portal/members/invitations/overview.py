@@ -14,8 +14,8 @@ from sqlalchemy.orm import Session, aliased
 
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
+from portal.identity.people.service import find_person, people_subquery
 from portal.members.invitations.revocation import can_join_without_account
 from portal.members.models import INVITATION_MESSAGE_KEY, Invitation, InvitationState, Member, Seat
 from portal.members.people.appointments import has_appointee, map_former_signers
@@ -119,7 +119,7 @@ def get_join_statuses(session: Session, act: Actor) -> dict[str, JoinStatus]:
 
 def _has_left(session: Session, member_id: str, email: str) -> bool:
     """Return True if the address had an account at the member, and it was removed or awaits removal."""
-    person = identity.find_person(session, email)
+    person = find_person(session, email)
     seats = session.scalars(
         sa.select(Seat).filter_by(member_id=member_id, person_id=person and person.id)
     ).all()
@@ -145,7 +145,7 @@ def _choose_main(people: Sequence[_Progress], contact_email: str) -> _Progress:
 def _load_progress(session: Session, at: datetime) -> defaultdict[str | None, list[_Progress]]:
     """Return each member's users, followed by its unaccepted invitations, newest first."""
     people: defaultdict[str | None, list[_Progress]] = defaultdict(list)
-    person = identity.people_subquery("seated")
+    person = people_subquery("seated")
     users = sa.select(Seat.member_id, person.c.email).join_from(Seat, person, person.c.id == Seat.person_id)
     for member_id, email in session.execute(users.where(Seat.ended_at.is_(None)).order_by(Seat.id)):
         people[member_id].append(_Progress(JoinState.joined, email))

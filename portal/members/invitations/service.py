@@ -30,8 +30,8 @@ from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LANGUAGES, SOURCE_LANGUAGE, LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key, get_email_error
+from portal.identity.people.service import find_person, get_people, get_person_name_error
 from portal.members.authority_rules import BINDING_ROLES, is_same_person_name
 from portal.members.dto import InvitationView
 from portal.members.invitations.dto import (
@@ -143,7 +143,7 @@ def create_invitation(
     require_seat_permission(act, Permission.invitation_send, member_id, to_look=True)
     if problems := _get_invitee_errors(email, name):
         raise ValidationError(problems)
-    person = identity.find_person(session, email)
+    person = find_person(session, email)
     for_contact = for_contact or (follows is not None and follows.for_contact)
     if roles or not (for_contact and can_join_without_account(session)):
         check_roles(act, member_id, roles, for_self=person is not None and person.id == act.person_id)
@@ -209,7 +209,7 @@ def get_invitee_name_error(name: str) -> LazyMessage | None:
     """
     if any(unicodedata.category(c) in {"Cc", "Cf", "Cs", "Co", "Zl", "Zp"} for c in name.strip()):
         return msg("This text contains hidden control characters. Remove them or retype the text.")
-    return identity.get_person_name_error(name)
+    return get_person_name_error(name)
 
 
 def check_not_already_invited(
@@ -227,7 +227,7 @@ def check_not_already_invited(
     """
     if session.scalars(select_open_invitations(email, member_id, act.at)).first() is not None:
         raise Conflict(msg("%(email)s has already been invited. Resend the invitation instead.", email=email))
-    person = identity.find_person(session, email)
+    person = find_person(session, email)
     query = sa.select(Seat.id).filter_by(member_id=member_id, ended_at=None)
     if person is None or (seat_id := session.scalar(query.filter_by(person_id=person.id))) is None:
         return
@@ -319,8 +319,8 @@ def _queue_email(
     names = member_names(session, [row.member_id])[row.member_id] if row.member_id else None
     association = session.get(Association, 1)
     # An existing user's language preference takes precedence.
-    person = identity.find_person(session, row.email)
-    inviter = identity.get_people(session, [row.invited_by]).get(row.invited_by) if row.invited_by else None
+    person = find_person(session, row.email)
+    inviter = get_people(session, [row.invited_by]).get(row.invited_by) if row.invited_by else None
     outbox.enqueue_message(
         session,
         act,
@@ -460,7 +460,7 @@ def invite_administrator(session: Session, act: Actor, *, email: str, name: str)
     if problems := _get_invitee_errors(email, name):
         raise ValidationError(problems)
     administrators = list_active_seats(session, None, Role.administrator)
-    person = identity.find_person(session, email)
+    person = find_person(session, email)
     if person and person.disabled:
         raise Conflict(msg("This account is disabled. Run `rensho person enable` first."))
     if person and any(seat.person_id == person.id for seat in administrators):

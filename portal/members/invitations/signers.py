@@ -15,8 +15,8 @@ from portal.core.digest import hash_token
 from portal.core.errors import Conflict, Forbidden
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
+from portal.identity.people.service import find_person, people_subquery
 from portal.members.dto import SeatView
 from portal.members.invitations.dto import find_account
 from portal.members.invitations.revocation import revoke_locked_invitation
@@ -78,7 +78,7 @@ def invite_unless_seated(
     person has a seat there without the role, because adding a binding role takes a verified claim.
     `_can_be_invited` gives the exceptions, which apply only to staff.
     """
-    person = identity.find_person(session, invitee.email)
+    person = find_person(session, invitee.email)
     for seat in list_person_seats(session, person.id) if person else ():
         if seat.member_id != invitee.member_id or (act.is_staff and _can_be_invited(session, seat, role)):
             continue
@@ -198,7 +198,7 @@ def is_requested_seat(session: Session, seat: SeatView, email_key: str) -> bool:
 
 def list_removed_users(session: Session, emails: Mapping[str, str]) -> list[str]:
     """Return the addresses in *emails*, which is keyed by member id, whose user there was removed."""
-    person = identity.people_subquery("seated")
+    person = people_subquery("seated")
     query = (
         sa.select(Seat.member_id, person.c.email)
         .join_from(Seat, person, person.c.id == Seat.person_id)

@@ -15,8 +15,8 @@ from portal.audit import log
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
+from portal.identity.people.service import find_person
 from portal.jobs import queue
 from portal.members.invitations.revocation import revoke_locked_invitation
 from portal.members.merged_entries import list_with_merged
@@ -84,7 +84,7 @@ def needs_step_up(session: Session, member_id: str, email: str) -> bool:
 
 def find_seat(session: Session, member_id: str, email: str, *, lock: bool = False) -> Seat | None:
     """Return the active seat at the member of the account with this address, if any."""
-    person = identity.find_person(session, email)
+    person = find_person(session, email)
     query = sa.select(Seat).filter_by(member_id=member_id, person_id=person and person.id, ended_at=None)
     return session.scalar(query.with_for_update() if lock else query)
 

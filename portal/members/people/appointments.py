@@ -10,8 +10,8 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.ids import new_id
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
+from portal.identity.people.service import find_person
 from portal.members.models import Appointee, FormerSigner, Invitation, Member, Seat
 from portal.members.people.colleagues import CompanyPerson
 
@@ -24,7 +24,7 @@ def store_signer(session: Session, member: Member, person: CompanyPerson) -> Non
     if key != address_key(member.contact_email) or person.name not in {"", member.contact_name}:
         session.execute(sa.insert(Appointee).values(member_id=member.id, email_key=key, **vars(person)))
     # A replaced signer who is chosen again keeps whatever they still have.
-    account = identity.find_person(session, person.email)
+    account = find_person(session, person.email)
     seats = sa.update(Seat).filter_by(person_id=account and account.id)
     for marked in (sa.update(Invitation).filter_by(email_key=key), seats):
         session.execute(marked.filter_by(member_id=member.id, is_replaced=True).values(is_replaced=False))

@@ -26,24 +26,12 @@ from portal.members.registry import service as registry
 from portal.members.registry.export import get_member_cells
 from portal.members.registry.importer import Comparison
 from portal.members.registry.questions import Question
-from portal.members.registry.review_companies import NAME_COLUMNS, CompanyReview, CompanyReviewer, Decisions
+from portal.members.registry.review_companies import CompanyReview, CompanyReviewer, Decisions
 from portal.members.registry.review_people import (
     PersonReview,
 )
 from portal.table_imports.tables.choices import ImportChoices
 from portal.table_imports.tables.report import ImportReport
-
-__all__ = [
-    "NAME_COLUMNS",
-    "CompanyReview",
-    "Decisions",
-    "ImportReview",
-    "list_accounts",
-    "list_replaced_signers",
-    "map_signer_seats",
-    "read_registry_state",
-    "review_import",
-]
 
 
 @dataclass(frozen=True)

@@ -21,7 +21,7 @@ from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, StaleD
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import STAFF_ROLES, Permission, Role
-from portal.identity import service as identity
+from portal.identity.sessions import revoke_sessions_of_seat
 from portal.members.authority_rules import (
     MAX_FILES,
     MAX_REASON,
@@ -251,7 +251,7 @@ def withdraw_authority(session: Session, act: Actor, *, claim_id: str, reason: s
     text = _validate_reason(reason) if was_verified else (reason.strip()[:MAX_REASON] or None)
     authority_store.close_claim(session, act, claim, AuthorityState.withdrawn, text)
     if was_verified:
-        identity.revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
+        revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
     view = claim_view(session, claim)
     authority_emails.notify_claim_outcome(session, act, what="withdrawn", claim=view)
     return view

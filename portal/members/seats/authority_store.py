@@ -13,7 +13,7 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.state_machine import transition
-from portal.identity import service as identity
+from portal.identity.people.service import get_people
 from portal.members.authority_rules import AuthorityBasis, AuthorityKind
 from portal.members.models import AUTHORITY_MOVES, Authority, AuthorityState, Seat
 
@@ -22,7 +22,7 @@ OPEN_STATES = (AuthorityState.claimed, AuthorityState.verified)
 
 def get_person_names(session: Session, person_ids: Iterable[str | None]) -> Mapping[str, str]:
     """Return people's current names by ID."""
-    people = identity.get_people(session, {person_id for person_id in person_ids if person_id})
+    people = get_people(session, {person_id for person_id in person_ids if person_id})
     return {key: person.name for key, person in people.items()}
 
 

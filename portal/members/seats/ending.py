@@ -6,7 +6,8 @@ from sqlalchemy.orm import Session
 
 from portal.audit import log
 from portal.core.actor import Actor
-from portal.identity import service as identity
+from portal.identity.people.service import get_people
+from portal.identity.sessions import revoke_sessions_of_seat
 from portal.members.invitations.revocation import revoke_staff_invitations
 from portal.members.models import Seat
 from portal.members.seats import emails
@@ -16,9 +17,9 @@ def end_locked_seat(session: Session, act: Actor, row: Seat, *, tell: bool = Tru
     """End a locked seat and, if *tell* is set, email its holder. The caller must check permissions."""
     row.ended_at = act.at
     session.flush()
-    identity.revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
+    revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
     if row.member_id is None:  # An invitation to be an officer would let them back in.
-        person = identity.get_people(session, [row.person_id])[row.person_id]
+        person = get_people(session, [row.person_id])[row.person_id]
         revoke_staff_invitations(session, act, person.email)
     log.append(session, act, "members:seat:ended", row.id, {"member": row.member_id})
     if tell:

@@ -9,7 +9,7 @@ from portal.core.actor import Actor
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
-from portal.identity import service as identity
+from portal.identity.people.service import PersonView, get_people
 from portal.members.models import Seat
 
 
@@ -46,14 +46,14 @@ def check_manager_remains(session: Session, act: Actor, changed: Seat, was_manag
         )
 
 
-def lock_administrators(session: Session) -> list[identity.PersonView]:
+def lock_administrators(session: Session) -> list[PersonView]:
     """Return the administrators, enabled or not.
 
     Locks the staff seats, so that two administrators cannot remove or disable each other concurrently.
     """
     query = sa.select(Seat).where(Seat.member_id.is_(None), Seat.ended_at.is_(None)).with_for_update()
     person_ids = {seat.person_id for seat in session.scalars(query) if Role.administrator.value in seat.roles}
-    return list(identity.get_people(session, person_ids).values())
+    return list(get_people(session, person_ids).values())
 
 
 def check_administrator_remains(session: Session, changed: Seat, was_administrator: bool) -> None:

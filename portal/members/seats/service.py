@@ -21,8 +21,10 @@ from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, Valida
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Permission, Role
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
+from portal.identity.people.service import get_people, people_subquery
+from portal.identity.sessions import SessionGrant, revoke_sessions_of_seat, set_seat
+from portal.identity.sso.providers import may_act_for
 from portal.members.authority_rules import (
     BINDING_ROLES,
     MAX_BASIS_LENGTH,
@@ -70,7 +72,7 @@ def _select_seats(*conditions: sa.ColumnElement[bool]) -> sa.Select[Any]:
 
     Unique indexes allow at most one claim in each of those states per seat.
     """
-    person, verifier = identity.people_subquery("seated"), identity.people_subquery("verifier")
+    person, verifier = people_subquery("seated"), people_subquery("verifier")
     verified, pending = aliased(Authority), aliased(Authority)
     columns = (
         Seat,
@@ -375,7 +377,7 @@ def make_seat(
     session.flush()
     if set(roles) & BINDING_ROLES and claim:
         basis = authority_store.build_stated_basis(authority, staff=member_id is None)
-        person_name = identity.get_people(session, [person_id])[person_id].name
+        person_name = get_people(session, [person_id])[person_id].name
         if verified:
             authority_store.create_vouched_claim(
                 session, act, row, basis, by=verified_by, name=verified_name or person_name
@@ -390,7 +392,7 @@ def make_seat(
         {"member": member_id, "roles": row.roles, "verified": verified},
     )
     if act.person_id != person_id:  # Someone who has just accepted an invitation needs no notification.
-        identity.revoke_sessions_of_seat(session, act, seat_id=row.id)
+        revoke_sessions_of_seat(session, act, seat_id=row.id)
         emails.notify_seat_change(session, act, row, "given")
     return load_seat(session, row.id)
 
@@ -437,7 +439,7 @@ def store_roles(session: Session, act: Actor, row: Seat, roles: Collection[Role]
     if old_roles & BINDING_ROLES - set(roles):
         authority_store.withdraw_seat_claims(session, act, row, reason=None)
     if old_roles != set(roles):
-        identity.revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
+        revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
         emails.notify_seat_change(session, act, row, "changed")
     log.append(session, act, "members:seat:changed", row.id, {"member": row.member_id, "roles": row.roles})
 
@@ -497,7 +499,7 @@ def lock_managed_seat(session: Session, act: Actor, permission: Permission, seat
     return row
 
 
-def choose_seat(session: Session, act: Actor, *, session_id: str, seat_id: str) -> identity.SessionGrant:
+def choose_seat(session: Session, act: Actor, *, session_id: str, seat_id: str) -> SessionGrant:
     """Switch the session to one of the actor's own active seats.
 
     Returns the session with a rotated token, so that a copied cookie does not gain access to the new seat.
@@ -507,11 +509,11 @@ def choose_seat(session: Session, act: Actor, *, session_id: str, seat_id: str) 
     )
     if selected is None:
         raise NotFound
-    if not identity.may_act_for(session, session_id=session_id, member_id=selected.member_id):
+    if not may_act_for(session, session_id=session_id, member_id=selected.member_id):
         raise Forbidden(
             msg(
                 "You cannot switch organisations while using single sign-on. Sign out, then sign in "
                 "with your password."
             )
         )
-    return identity.set_seat(session, act, session_id=session_id, seat_id=selected.id)
+    return set_seat(session, act, session_id=session_id, seat_id=selected.id)

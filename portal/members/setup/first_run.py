@@ -15,10 +15,11 @@ from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.dates import list_time_zones
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.core.permissions import Role
-from portal.identity import service as identity
 from portal.identity.login import setup_link
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.identity.people.passwords import get_password_error
+from portal.identity.people.service import create_person
+from portal.identity.sessions import SessionGrant, open_session
 from portal.members.invitations.service import create_invitation, get_invitee_name_error
 from portal.members.models import Association, Seat
 from portal.members.names import get_order_rule_for_language
@@ -68,9 +69,7 @@ def check_setup_link(session: Session, act: Actor, *, token: str) -> None:
         raise NotFound(setup_link.INVALID_SETUP_LINK)
 
 
-def complete_setup(
-    session: Session, act: Actor, *, token: str, answers: SetupAnswers
-) -> identity.SessionGrant:
+def complete_setup(session: Session, act: Actor, *, token: str, answers: SetupAnswers) -> SessionGrant:
     """Create the administrator, the association at Standard assurance and its officer, and sign in.
 
     Raises `NotFound` if the link is not valid, and `ValidationError` for invalid answers, which leaves the
@@ -82,7 +81,7 @@ def complete_setup(
         raise NotFound(setup_link.INVALID_SETUP_LINK)
     if problems := _get_answer_errors(answers):
         raise ValidationError(problems)
-    person = identity.create_person(
+    person = create_person(
         session,
         act,
         email=answers.email,
@@ -107,7 +106,7 @@ def complete_setup(
     if not answers.countersigns:
         _invite_officer(session, admin, answers)
     log.append(session, admin, "members:setup:completed", "association", {"seat": seat.id})
-    return identity.open_session(
+    return open_session(
         session, act, person_id=person.id, seat_id=seat.id, factors=[Factor(FactorKind.password, act.at)]
     )
 

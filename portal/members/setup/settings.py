@@ -9,7 +9,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor, require_permission, step_up_binding, step_up_binding_with_input
 from portal.core.assurance import Assurance
 from portal.core.permissions import Permission

@@ -8,16 +8,18 @@ from flask_login import current_user
 
 from portal import db
 from portal.core.actor import Actor
+from portal.core.digest import hash_token
 from portal.core.errors import Conflict, FieldError, Forbidden, RateLimitExceeded, ValidationError
 from portal.core.i18n.messages import msg
-from portal.identity import service as identity
 from portal.identity.login.emailed_codes import WRONG_CODE_MESSAGE
 from portal.identity.people.credentials import map_linked_providers
 from portal.identity.people.email_addresses import address_key
 from portal.identity.people.passwords import MIN_PASSWORD_LENGTH
+from portal.identity.people.service import find_person
+from portal.identity.sso.providers import ProviderView, find_providers_for_domain
 from portal.identity.views import invitation_proof, login
 from portal.identity.views.security import hide_url_from_referrer, resolve_link_token
-from portal.members import service as members
+from portal.members.dto import ROLE_LABELS, InvitationView
 from portal.members.forms.joining import NAME_FIELDS, JoinForm
 from portal.members.forms.registry import (
     AcceptInvitationForm,
@@ -25,8 +27,11 @@ from portal.members.forms.registry import (
     InvitationCodeForm,
     ReferralForm,
 )
+from portal.members.invitations.answers import accept_invitation, decline_invitation, read_invitation
 from portal.members.invitations.codes import check_invitation_code, send_invitation_code
 from portal.members.invitations.joining import get_printed_names, has_joined, join_as_contact
+from portal.members.invitations.referrals import redirect_invitation
+from portal.members.registry.service import load_member
 from portal.members.views.base import bp, switch_seat
 from portal.web.access import public
 from portal.web.context import current_actor, get_signed_in_user
@@ -39,7 +44,7 @@ from portal.web.responses import flash_and_redirect, flash_message
 def invitation(token: str) -> ResponseReturnValue:
     """Show an invitation and handle the invitee's answer. GET changes nothing."""
     act = invitation_proof.get_actor_with_proof()
-    offer = resolve_link_token(act, members.read_invitation, token)
+    offer = resolve_link_token(act, read_invitation, token)
     answer = request.form.get("answer")
     accept = _build_accept_form(offer, is_submitted=answer == "accept")
     referral = ReferralForm(formdata=request.form if answer == "redirect" else None)
@@ -66,12 +71,12 @@ def invitation(token: str) -> ResponseReturnValue:
         redirection=referral,
         code=code,
         awaits_code=answer == "code" or invitation_proof.awaits_code(token),
-        is_proven=act.proven_invitation == identity.hash_token(token),
+        is_proven=act.proven_invitation == hash_token(token),
         sent=submitted,
         problems=submitted.problems,
         companies=_list_providers(offer),
         token=token,
-        role_labels=members.ROLE_LABELS,
+        role_labels=ROLE_LABELS,
         shortest=MIN_PASSWORD_LENGTH,
         expired=offer.expired(act.at),
         mine=current_user.is_authenticated
@@ -80,7 +85,7 @@ def invitation(token: str) -> ResponseReturnValue:
     return hide_url_from_referrer((page, 422 if request.method == "POST" else 200))
 
 
-def _is_used(act: Actor, offer: members.InvitationView) -> bool:
+def _is_used(act: Actor, offer: InvitationView) -> bool:
     """Return True if a member's invitation was accepted, or expired after its contact joined with a code."""
     if offer.member_id is None:
         return False
@@ -89,11 +94,11 @@ def _is_used(act: Actor, offer: members.InvitationView) -> bool:
     return offer.state == "accepted"
 
 
-def _build_accept_form(offer: members.InvitationView, *, is_submitted: bool) -> Form:
+def _build_accept_form(offer: InvitationView, *, is_submitted: bool) -> Form:
     formdata = request.form if is_submitted else None
     if offer.roles or offer.member_id is None:
         return AcceptInvitationForm(formdata=formdata, name=offer.name)
-    member = db.fetch(members.load_member, offer.member_id)
+    member = db.fetch(load_member, offer.member_id)
     return JoinForm(
         formdata=formdata,
         contact_name=member.contact_name,
@@ -102,10 +107,10 @@ def _build_accept_form(offer: members.InvitationView, *, is_submitted: bool) -> 
     )
 
 
-def _list_providers(offer: members.InvitationView) -> list[identity.ProviderView]:
+def _list_providers(offer: InvitationView) -> list[ProviderView]:
     """Return the member's identity providers that cover the address. An account must be linked to one."""
-    providers = db.read(identity.find_providers_for_domain, current_actor(), address=offer.email)
-    if offer.has_account and (person := db.fetch(identity.find_person, offer.email)):
+    providers = db.read(find_providers_for_domain, current_actor(), address=offer.email)
+    if offer.has_account and (person := db.fetch(find_person, offer.email)):
         linked = db.fetch(map_linked_providers, person.id)
         providers = tuple(provider for provider in providers if provider.id in linked.values())
     return [provider for provider in providers if provider.member_id == offer.member_id]
@@ -128,7 +133,7 @@ def _handle_answer(act: Actor, token: str, form: Form) -> ResponseReturnValue | 
         return redirect(url_for("members.invitation", token=token, joined=1), 303)
     if isinstance(form, ReferralForm):
         db.run(
-            members.redirect_invitation,
+            redirect_invitation,
             act,
             token=token,
             name=form.colleague.data or "",
@@ -136,7 +141,7 @@ def _handle_answer(act: Actor, token: str, form: Form) -> ResponseReturnValue | 
             reason=form.why.data or "",
         )
     elif isinstance(form, DeclineInvitationForm):
-        db.run(members.decline_invitation, act, token=token, reason=form.reason.data or "")
+        db.run(decline_invitation, act, token=token, reason=form.reason.data or "")
     return redirect(url_for("members.invitation", token=token), 303)
 
 
@@ -158,7 +163,7 @@ def _send_or_check_code(act: Actor, token: str, form: InvitationCodeForm) -> Res
 
 def _accept(act: Actor, token: str, form: AcceptInvitationForm) -> ResponseReturnValue:
     accepted = db.run(
-        members.accept_invitation,
+        accept_invitation,
         act,
         token=token,
         name=form.name.data or "",

@@ -18,8 +18,15 @@ from portal.core.errors import (
 )
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.members import service as members
-from portal.members.accounts import send_password_link
+from portal.members.accounts import (
+    disable_person,
+    enable_person,
+    get_account,
+    reset_person_factors,
+    revoke_person_sessions,
+    send_password_link,
+)
+from portal.members.dto import ROLE_LABELS
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -34,13 +41,13 @@ class AccountActionForm(StepUpForm):
 
 
 _ACTIONS: dict[str, tuple[Callable[..., Any], LazyMessage]] = {
-    "sign_out": (members.revoke_person_sessions, msg("The user has been signed out of all sessions.")),
-    "disable": (members.disable_person, msg("Account disabled.")),
+    "sign_out": (revoke_person_sessions, msg("The user has been signed out of all sessions.")),
+    "disable": (disable_person, msg("Account disabled.")),
     "forget": (
-        members.reset_person_factors,
+        reset_person_factors,
         msg("Two-step verification has been reset. The user can set it up again the next time they sign in."),
     ),
-    "enable": (members.enable_person, msg("Account enabled.")),
+    "enable": (enable_person, msg("Account enabled.")),
     "password": (send_password_link, msg("The user will be emailed a link for setting a password.")),
 }
 
@@ -48,7 +55,7 @@ _ACTIONS: dict[str, tuple[Callable[..., Any], LazyMessage]] = {
 @route(bp, "/people/<person_id>", Permission.person_manage, methods=["GET", "POST"])
 def person(person_id: str) -> ResponseReturnValue:
     """Show a person's account, and apply one of the `_ACTIONS` to it."""
-    view = db.read(members.get_account, current_actor(), person_id=person_id)
+    view = db.read(get_account, current_actor(), person_id=person_id)
     form = AccountActionForm().bind_to(person_id)
     action, message = _ACTIONS.get(request.form.get("do", ""), (None, None))
     if action is not None and message is not None and form.validate_on_submit():
@@ -60,6 +67,6 @@ def person(person_id: str) -> ResponseReturnValue:
         account=view,
         form=form,
         problems=form.problems,
-        role_labels=members.ROLE_LABELS,
+        role_labels=ROLE_LABELS,
     )
     return page, 422 if request.method == "POST" else 200

@@ -9,7 +9,9 @@ from portal import db
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.affiliates import add_affiliate, list_affiliates, remove_affiliate
+from portal.members.dto import MemberView
+from portal.members.registry.service import get_member, list_members
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -21,10 +23,10 @@ class AffiliateForm(Form):
     """CSRF protection for the buttons that add and remove affiliates."""
 
 
-def search_other_members(besides: frozenset[str]) -> tuple[str, tuple[members.MemberView, ...]]:
+def search_other_members(besides: frozenset[str]) -> tuple[str, tuple[MemberView, ...]]:
     """Return the request's search text and the matching members, excluding the IDs in *besides*."""
     text = request.args.get("q", "").strip()[:100]
-    matches = db.read(members.list_members, current_actor(), search=text) if text else ()
+    matches = db.read(list_members, current_actor(), search=text) if text else ()
     return text, tuple(member for member in matches if member.id not in besides)
 
 
@@ -32,13 +34,13 @@ def search_other_members(besides: frozenset[str]) -> tuple[str, tuple[members.Me
 def sisters(member_id: str) -> ResponseReturnValue:
     """List, add and remove a member's affiliates."""
     act = current_actor()
-    view = db.read(members.get_member, act, member_id=member_id)
+    view = db.read(get_member, act, member_id=member_id)
     form = AffiliateForm()
     if form.validate_on_submit():
         with form.catch_errors(Conflict):
             message = _apply_change(member_id)
             return flash_and_redirect(message, "members.sisters", member_id=member_id)
-    affiliates = db.read(members.list_affiliates, act, member_id=member_id)
+    affiliates = db.read(list_affiliates, act, member_id=member_id)
     text, matches = search_other_members(frozenset({member_id, *(affiliate.id for affiliate in affiliates)}))
     page = render_template(
         "members/sisters.html",
@@ -55,7 +57,7 @@ def sisters(member_id: str) -> ResponseReturnValue:
 def _apply_change(member_id: str) -> LazyMessage:
     act, sister_id = current_actor(), request.form.get("sister", "")
     if request.form.get("do") == "remove":
-        db.run(members.remove_affiliate, act, member_id=sister_id)
+        db.run(remove_affiliate, act, member_id=sister_id)
         return msg("Affiliate removed.")
-    db.run(members.add_affiliate, act, member_id=member_id, sister_id=sister_id)
+    db.run(add_affiliate, act, member_id=member_id, sister_id=sister_id)
     return msg("Affiliate added.")

@@ -13,7 +13,8 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, NotFound, PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission, Role
-from portal.members import service as members
+from portal.members.authority_rules import KIND_LABELS
+from portal.members.dto import ClaimView
 from portal.members.forms.authority import (
     AuthorityClaimForm,
     AuthorityDecisionForm,
@@ -22,7 +23,19 @@ from portal.members.forms.authority import (
     AuthorityWithdrawalForm,
     read_evidence_uploads,
 )
-from portal.members.seats.service import require_administrator
+from portal.members.seats import authority as seats_authority
+from portal.members.seats.authority import (
+    add_evidence,
+    ask_about_authority,
+    get_claim,
+    list_pending_claims,
+    list_seat_claims,
+    read_evidence,
+    refuse_authority,
+    verify_authority,
+    withdraw_authority,
+)
+from portal.members.seats.service import get_seat, require_administrator
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -35,14 +48,14 @@ from portal.web.responses import flash_and_redirect
 def claim_authority(seat_id: str) -> ResponseReturnValue:
     """Claim that another person may sign for the member."""
     act = current_actor()
-    seat = db.read(members.get_seat, act, seat_id=seat_id)
+    seat = db.read(get_seat, act, seat_id=seat_id)
     require_administrator(act, seat.member_id)
     form = AuthorityClaimForm().bind_to(seat_id)
     form.set_choices(staff=seat.member_id is None)
     if form.validate_on_submit():
         with form.catch_errors(PortalError):
             claim = db.run(
-                members.claim_authority,
+                seats_authority.claim_authority,
                 form.verify_step_up(),
                 seat_id=seat_id,
                 basis=form.basis,
@@ -59,11 +72,11 @@ def claim_authority(seat_id: str) -> ResponseReturnValue:
 def authorities() -> ResponseReturnValue:
     """List the claims that await verification."""
     act = current_actor()
-    claims = db.read(members.list_pending_claims, act)
-    return render_template("members/authorities.html", claims=claims, kinds=members.KIND_LABELS)
+    claims = db.read(list_pending_claims, act)
+    return render_template("members/authorities.html", claims=claims, kinds=KIND_LABELS)
 
 
-def _build_claim_forms(claim: members.ClaimView, submitted: Form | None) -> dict[str, Form]:
+def _build_claim_forms(claim: ClaimView, submitted: Form | None) -> dict[str, Form]:
     """Return the forms on a claim's page, by prefix. The *submitted* form keeps its input."""
     blank_forms = {
         "decide": AuthorityDecisionForm(formdata=None, prefix="decide"),
@@ -89,14 +102,14 @@ def authority(authority_id: str) -> ResponseReturnValue:
 def _render_claim(
     act: Actor, authority_id: str, submitted: Form | None = None, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
-    claim = db.read(members.get_claim, act, claim_id=authority_id)
+    claim = db.read(get_claim, act, claim_id=authority_id)
     page = render_template(
         "members/authority.html",
         claim=claim,
         act=act,
-        kinds=members.KIND_LABELS,
+        kinds=KIND_LABELS,
         sent=submitted,
-        history=db.read(members.list_seat_claims, act, seat_id=claim.seat.id),
+        history=db.read(list_seat_claims, act, seat_id=claim.seat.id),
         forms=_build_claim_forms(claim, submitted),
         problems=problems,
         can=_get_allowed_actions(act, claim),
@@ -104,7 +117,7 @@ def _render_claim(
     return page, 422 if submitted is not None else 200
 
 
-def _get_allowed_actions(act: Actor, claim: members.ClaimView) -> dict[str, bool]:
+def _get_allowed_actions(act: Actor, claim: ClaimView) -> dict[str, bool]:
     """Return which forms to show. The service layer enforces the permissions."""
     is_pending = claim.state == "claimed" and claim.seat.ended_at is None
     is_other_person = act.person_id != claim.seat.person_id
@@ -146,14 +159,14 @@ def decide(authority_id: str) -> ResponseReturnValue:
         act = form.verify_step_up()
         if request.form.get("do") == "refuse":
             db.run(
-                members.refuse_authority,
+                refuse_authority,
                 act,
                 claim_id=authority_id,
                 shown=shown_digest,
                 reason=form.reason.data or "",
             )
             return msg("Request rejected. The member will be notified.")
-        db.run(members.verify_authority, act, claim_id=authority_id, shown=shown_digest)
+        db.run(verify_authority, act, claim_id=authority_id, shown=shown_digest)
         return msg("Signing authority verified. The user can now sign.")
 
     return _handle_claim_form(authority_id, form, save)
@@ -166,7 +179,7 @@ def ask_about(authority_id: str) -> ResponseReturnValue:
 
     def save() -> LazyMessage:
         db.run(
-            members.ask_about_authority,
+            ask_about_authority,
             current_actor(),
             claim_id=authority_id,
             question=form.question.data or "",
@@ -183,7 +196,7 @@ def evidence(authority_id: str) -> ResponseReturnValue:
 
     def save() -> LazyMessage:
         db.run(
-            members.add_evidence,
+            add_evidence,
             form.verify_step_up(),
             claim_id=authority_id,
             answer=form.answer.data or "",
@@ -202,7 +215,7 @@ def withdraw(authority_id: str) -> ResponseReturnValue:
 
     def save() -> LazyMessage:
         db.run(
-            members.withdraw_authority,
+            withdraw_authority,
             form.verify_step_up(),
             claim_id=authority_id,
             reason=form.reason.data or "",
@@ -225,7 +238,7 @@ def _handle_claim_form(authority_id: str, form: Form, save: Callable[[], LazyMes
 def evidence_file(authority_id: str, file_id: str) -> ResponseReturnValue:
     """Serve an evidence file, always as a download. Its extension reflects the detected content type."""
     document, data = db.read(
-        members.read_evidence,
+        read_evidence,
         current_actor(),
         claim_id=authority_id,
         file_id=file_id,

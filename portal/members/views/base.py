@@ -9,7 +9,8 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.i18n.messages import LazyMessage
-from portal.members import service as members
+from portal.members.registry.service import find_association
+from portal.members.seats.service import choose_seat
 from portal.web.context import current_actor, current_language, get_signed_in_user, store_session_token
 from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_message
@@ -31,13 +32,11 @@ def redirect_to_seats(message: LazyMessage, member_id: str | None) -> ResponseRe
 
 def get_default_mail_language() -> str:
     """Return the language to preselect for an invitation: the association's, or else the page's."""
-    association = db.read(members.find_association, current_actor())
+    association = db.read(find_association, current_actor())
     return association.language if association else current_language()
 
 
 def switch_seat(seat_id: str) -> None:
     """Switch this browser's session to another seat and rotate its token."""
-    grant = db.run(
-        members.choose_seat, current_actor(), session_id=get_signed_in_user().session_id, seat_id=seat_id
-    )
+    grant = db.run(choose_seat, current_actor(), session_id=get_signed_in_user().session_id, seat_id=seat_id)
     store_session_token(grant.token)

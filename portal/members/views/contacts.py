@@ -17,6 +17,7 @@ from portal.core.errors import (
 )
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
+from portal.members.dto import InvitationView
 from portal.members.forms.joining import NAME_FIELDS, InviteContactsForm
 from portal.members.invitations import contacts
 from portal.members.invitations.joining import (
@@ -26,7 +27,6 @@ from portal.members.invitations.joining import (
     list_name_proposals,
 )
 from portal.members.invitations.revocation import can_join_without_account
-from portal.members.service import InvitationView
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor

@@ -15,16 +15,27 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
 from portal.members import filters
-from portal.members import service as members
+from portal.members.dto import ROLE_LABELS, MemberView
 from portal.members.invitations.overview import JoinState, get_join_statuses
 from portal.members.invitations.revocation import can_join_without_account
+from portal.members.invitations.service import list_invitations
 from portal.members.names import get_order_rule_for_language
 from portal.members.people.appointments import map_former_signers
 from portal.members.people.colleagues import list_colleagues
 from portal.members.people.signers import get_company_signers
 from portal.members.registry import ordering
-from portal.members.registry.service import members_differ_in, uses_member_weights
+from portal.members.registry.export import write_members_csv
+from portal.members.registry.service import (
+    list_member_categories,
+    list_member_countries,
+    list_members,
+    load_members,
+    members_differ_in,
+    uses_member_weights,
+)
+from portal.members.search import find_members_with_signatory
 from portal.members.seats.authority import count_pending_claims
+from portal.members.seats.service import list_seats
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.components import tables
@@ -48,7 +59,7 @@ def index() -> ResponseReturnValue:
     page = tables.paginate_rows(
         table.spec, table.wanted, [key for key, state in states.items() if not chosen or state == chosen]
     )
-    views = db.fetch(members.load_members, page.rows)
+    views = db.fetch(load_members, page.rows)
     # A member can lack a signer only if it has no contact, or if a signer was dismissed.
     dismissed = {key for key, _address in db.fetch(map_former_signers)}
     uncertain = {key for key, status in statuses.items() if key in dismissed or not status.contact_email}
@@ -64,7 +75,7 @@ def index() -> ResponseReturnValue:
         has_uninvited=any(status.needs_invitation for status in statuses.values()),
         signers=signers,
         copied={key: len(people) for key, people in db.fetch(list_colleagues, page.rows).items()},
-        signatories=db.read(members.find_members_with_signatory, act, member_ids=page.rows),
+        signatories=db.read(find_members_with_signatory, act, member_ids=page.rows),
         is_strict=is_strict,
         has_claims=db.read(count_pending_claims, act) > 0,
         address_key=address_key,
@@ -110,8 +121,8 @@ def _hide_unused(act: Actor, table: TableListing, *, signers_differ: bool) -> Ta
 
 def _get_table(act: Actor) -> TableListing:
     spec = filters.build_member_table_spec(
-        db.read(members.list_member_categories, act),
-        db.read(members.list_member_countries, act),
+        db.read(list_member_categories, act),
+        db.read(list_member_countries, act),
         with_readings=shows_japanese(),
     )
     return get_table_listing(spec)
@@ -125,11 +136,11 @@ def _list_ids_in_any_state(act: Actor, table: TableListing) -> list[str]:
     return db.read(ordering.list_member_ids, act, language=current_language())
 
 
-def _query_members(act: Actor, table: TableListing) -> tuple[members.MemberView, ...]:
+def _query_members(act: Actor, table: TableListing) -> tuple[MemberView, ...]:
     """Return all members that match the query string, without pagination."""
     query = table.wanted
     matches = db.read(
-        members.list_members,
+        list_members,
         act,
         search=query.text,
         category=query.get_filter("category"),
@@ -152,7 +163,7 @@ def export() -> ResponseReturnValue:
     chosen = [member for member in matches if not ids or member.id in ids]
     colleagues = db.fetch(list_colleagues)
     signers = db.fetch(get_company_signers, None)
-    data = members.write_members_csv(
+    data = write_members_csv(
         chosen,
         colleagues=[colleagues.get(member.id, ()) for member in chosen],
         signers=[signers.get(member.id) for member in chosen],
@@ -181,9 +192,9 @@ def association() -> ResponseReturnValue:
     act = current_actor()
     return render_template(
         "members/association.html",
-        seats=db.read(members.list_seats, act, member_id=None),
-        invitations=db.read(members.list_invitations, act, member_id=None),
-        role_labels=members.ROLE_LABELS,
+        seats=db.read(list_seats, act, member_id=None),
+        invitations=db.read(list_invitations, act, member_id=None),
+        role_labels=ROLE_LABELS,
         act=act,
         can=_get_association_actions(),
     )

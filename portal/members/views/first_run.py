@@ -10,8 +10,8 @@ from portal.core.errors import Conflict, ValidationError
 from portal.identity.people.passwords import MIN_PASSWORD_LENGTH
 from portal.identity.views import login
 from portal.identity.views.security import hide_url_from_referrer, resolve_link_token
-from portal.members import service as members
 from portal.members.forms.first_run import SetupForm
+from portal.members.setup.first_run import check_setup_link, complete_setup
 from portal.members.views.base import bp
 from portal.web.access import public
 from portal.web.context import current_actor, current_language
@@ -22,14 +22,14 @@ from portal.web.installation import current_settings
 def setup(token: str) -> ResponseReturnValue:
     """Create the first administrator and the association, then continue to two-step verification."""
     act = current_actor()
-    resolve_link_token(act, members.check_setup_link, token)
+    resolve_link_token(act, check_setup_link, token)
     settings = current_settings()
     zone = settings.timezone if current_language() == "ja" or request.method == "POST" else "UTC"
     form = SetupForm(language=current_language(), timezone=None if settings.is_timezone_fixed else zone)
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, Conflict):
             answers = form.to_answers(settings.timezone)
-            login.start_browser_session(db.run(members.complete_setup, act, token=token, answers=answers))
+            login.start_browser_session(db.run(complete_setup, act, token=token, answers=answers))
             return redirect(url_for("identity.second_factor", next=url_for("home.index")), 303)
     page = render_template(
         "members/setup.html",

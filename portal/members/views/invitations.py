@@ -16,8 +16,19 @@ from portal.core.errors import (
 )
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.dto import ROLE_LABELS, InvitationView
 from portal.members.forms.registry import InvitationEmailForm, InviteReferredForm
+from portal.members.invitations.referrals import (
+    dismiss_invitation_answer,
+    get_referral_binding_parts,
+    invite_referred_colleague,
+)
+from portal.members.invitations.reminders import (
+    ADDRESS_CORRECTION_BINDING,
+    correct_invitation_email,
+    get_invitation,
+    set_reminders,
+)
 from portal.members.views.base import bp, get_seats_endpoint, redirect_to_seats
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -32,17 +43,17 @@ def sent(invitation_id: str) -> ResponseReturnValue:
     return _render_invitation(_load_invitation_history(invitation_id))
 
 
-def _load_invitation_history(invitation_id: str) -> tuple[members.InvitationView, ...]:
-    return db.read(members.get_invitation, current_actor(), invitation_id=invitation_id)
+def _load_invitation_history(invitation_id: str) -> tuple[InvitationView, ...]:
+    return db.read(get_invitation, current_actor(), invitation_id=invitation_id)
 
 
-def _build_referral_form(invitation: members.InvitationView, *, sent: bool) -> InviteReferredForm:
+def _build_referral_form(invitation: InvitationView, *, sent: bool) -> InviteReferredForm:
     form = InviteReferredForm() if sent else InviteReferredForm(formdata=None)
-    return form.bind_to(*members.get_referral_binding_parts(invitation.id, invitation.named_email or ""))
+    return form.bind_to(*get_referral_binding_parts(invitation.id, invitation.named_email or ""))
 
 
 def _render_invitation(
-    history: tuple[members.InvitationView, ...],
+    history: tuple[InvitationView, ...],
     referral_form: InviteReferredForm | None = None,
     problems: tuple[FieldError, ...] = (),
 ) -> str:
@@ -52,7 +63,7 @@ def _render_invitation(
         "members/sent.html",
         invitation=invitation,
         before=replaced,
-        role_labels=members.ROLE_LABELS,
+        role_labels=ROLE_LABELS,
         act=act,
         problems=problems,
         named=referral_form or _build_referral_form(invitation, sent=False),
@@ -69,7 +80,7 @@ def invite_named(invitation_id: str) -> ResponseReturnValue:
     form = _build_referral_form(history[0], sent=True)
     try:
         act = form.verify_step_up() if history[0].roles else current_actor()
-        view = db.run(members.invite_referred_colleague, act, invitation_id=invitation_id)
+        view = db.run(invite_referred_colleague, act, invitation_id=invitation_id)
     except (ValidationError, StepUpRequiredError, RateLimitExceeded) as error:
         return _render_invitation(history, form, collect_form_errors(form, error)), error.status
     return redirect_to_seats(
@@ -80,7 +91,7 @@ def invite_named(invitation_id: str) -> ResponseReturnValue:
 @route(bp, "/invitations/<invitation_id>/aside", Permission.invitation_follow, methods=["POST"])
 def set_aside(invitation_id: str) -> ResponseReturnValue:
     """Mark an invitation's answer as reviewed, with no further action."""
-    view = db.run(members.dismiss_invitation_answer, current_actor(), invitation_id=invitation_id)
+    view = db.run(dismiss_invitation_answer, current_actor(), invitation_id=invitation_id)
     return redirect_to_seats(msg("Marked as handled."), view.member_id)
 
 
@@ -88,7 +99,7 @@ def set_aside(invitation_id: str) -> ResponseReturnValue:
 def reminders(invitation_id: str) -> ResponseReturnValue:
     """Enable or disable reminders for an invitation."""
     is_enabled = request.form.get("remind") == "yes"
-    db.run(members.set_reminders, current_actor(), invitation_id=invitation_id, remind=is_enabled)
+    db.run(set_reminders, current_actor(), invitation_id=invitation_id, remind=is_enabled)
     message = msg("Reminders turned on.") if is_enabled else msg("Reminders turned off.")
     return flash_and_redirect(message, "members.sent", invitation_id=invitation_id)
 
@@ -97,16 +108,16 @@ def reminders(invitation_id: str) -> ResponseReturnValue:
 def address(invitation_id: str) -> ResponseReturnValue:
     """Reissue an invitation to another email address. A contact is corrected on the company's page."""
     act = current_actor()
-    invitation = db.read(members.get_invitation, act, invitation_id=invitation_id)[0]
+    invitation = db.read(get_invitation, act, invitation_id=invitation_id)[0]
     if request.method == "GET" and invitation.for_contact and act.may(Permission.member_edit):
         return redirect(url_for("people.correct_person", member_id=invitation.member_id), 303)
     form = InvitationEmailForm(email=invitation.email, name=invitation.name).bind_to(
-        members.ADDRESS_CORRECTION_BINDING, invitation_id
+        ADDRESS_CORRECTION_BINDING, invitation_id
     )
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded):
             view = db.run(
-                members.correct_invitation_email,
+                correct_invitation_email,
                 form.verify_step_up() if invitation.roles else act,
                 invitation_id=invitation_id,
                 email=form.email.data,

@@ -12,7 +12,8 @@ from portal.core.actor import require_permission
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.registry.logos import MAX_LOGO_BYTES, find_logo_file, prepare_logo, set_member_logo
+from portal.members.registry.service import get_member
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -30,20 +31,20 @@ class LogoForm(Form):
         """Return the re-encoded upload. Raises `ValidationError`."""
         if not self.logo.data:
             raise ValidationError([FieldError("logo", msg("Choose a file."))])
-        return members.prepare_logo(self.logo.data.read(members.MAX_LOGO_BYTES + 1))
+        return prepare_logo(self.logo.data.read(MAX_LOGO_BYTES + 1))
 
 
 @route(bp, "/members/<member_id>/logo", Permission.logo_edit, methods=("GET", "POST"))
 def logo(member_id: str) -> ResponseReturnValue:
     """Upload or remove a member's logo. With ``?round=``, return to that sign-off page afterwards."""
     act, form = current_actor(), LogoForm()
-    member = db.read(members.get_member, act, member_id=member_id)
+    member = db.read(get_member, act, member_id=member_id)
     round_id = act.grant.round_id if act.grant else request.args.get("round")
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, inline=False):
             png = None if request.form.get("do") == "remove" else form.read_png()
             files = current_installation().files
-            db.run(members.set_member_logo, act, member_id=member_id, png=png, files=files)
+            db.run(set_member_logo, act, member_id=member_id, png=png, files=files)
             message = msg("Logo removed.") if png is None else msg("Logo saved.")
             if round_id:
                 return flash_and_redirect(message, "signoffs.sign", round_id=round_id)
@@ -68,5 +69,5 @@ def logo_image(member_id: str) -> ResponseReturnValue:
 def send_logo(member_id: str) -> Response:
     """Respond with a member's logo, which must be the one in ``?of=``. The caller must check access."""
     image_digest = request.args.get("of")
-    digest = db.fetch(members.find_logo_file, member_id, image_digest)
+    digest = db.fetch(find_logo_file, member_id, image_digest)
     return Response(current_installation().files.get(digest), mimetype="image/png")

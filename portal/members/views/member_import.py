@@ -23,7 +23,7 @@ from portal.core.errors import (
 )
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.dto import MemberView
 from portal.members.forms.registry import (
     ConfirmMemberImportForm,
     MemberForm,
@@ -31,9 +31,12 @@ from portal.members.forms.registry import (
 )
 from portal.members.forms.replacement import ReplacementForm
 from portal.members.registry.applying import store_review
-from portal.members.registry.columns import MAX_BYTES
+from portal.members.registry.columns import MAX_BYTES, MEMBERS_SCHEMA
+from portal.members.registry.importer import save_import_columns
 from portal.members.registry.questions import Question
-from portal.members.registry.review import NAME_COLUMNS, Decisions, ImportReview, review_import
+from portal.members.registry.review import ImportReview, review_import
+from portal.members.registry.review_companies import NAME_COLUMNS, Decisions
+from portal.members.registry.validation import MemberRow
 from portal.members.views.base import bp
 from portal.table_imports.tables.choices import ImportChoices
 from portal.table_imports.tables.report import ImportReport
@@ -84,7 +87,7 @@ def _preview_import(errors: tuple[FieldError, ...] = ()) -> ResponseReturnValue:
         form.lines.data = data if isinstance(data, str) else ""
     else:
         data = form.file.data.read() if form.file.data else form.lines.data
-    act, schema = current_actor(), members.MEMBERS_SCHEMA
+    act, schema = current_actor(), MEMBERS_SCHEMA
     previous = read_previous_choices(request.form, schema)
     try:
         choices = read_import_choices(request.form, schema)
@@ -183,7 +186,7 @@ def _save_corrections(data: bytes | str, choices: ImportChoices, report: ImportR
         if key != default
     }
     columns = get_chosen_columns(report, replace(choices, columns=corrections))
-    db.run(members.save_import_columns, act, columns=columns, header=report.header_cells)
+    db.run(save_import_columns, act, columns=columns, header=report.header_cells)
 
 
 def _read_decisions() -> Decisions:
@@ -225,11 +228,11 @@ def confirm() -> ResponseReturnValue:
     form = ConfirmMemberImportForm()
     if not form.validate_on_submit():
         return redirect(url_for("members.import"), 303)
-    if has_changed_settings(request.form, members.MEMBERS_SCHEMA):
+    if has_changed_settings(request.form, MEMBERS_SCHEMA):
         flash_message(SETTINGS_CHANGED)
         return redirect(url_for("members.import"), 307)  # 307 repeats the POST with the new settings.
     act, data = current_actor(), _decode_table(form.table.data)
-    choices = read_import_choices(request.form, members.MEMBERS_SCHEMA)
+    choices = read_import_choices(request.form, MEMBERS_SCHEMA)
     shown = form.reviewed.data
     try:
         if not form.needs_enrolment or "ends_roles" in request.form:
@@ -270,7 +273,7 @@ def _flash_result(review: ImportReview) -> None:
         flash_message(msg("Not imported: %(name)s", name=_list_names(omitted)))
 
 
-def _list_names(companies: Sequence[members.MemberView | members.MemberRow]) -> str | LazyMessage:
+def _list_names(companies: Sequence[MemberView | MemberRow]) -> str | LazyMessage:
     """Name only the first few, because a flashed message must fit in a cookie."""
     language = current_actor().language
     names = " · ".join(

@@ -8,10 +8,11 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.dto import MemberView
 from portal.members.member_merge import map_merged_ids
 from portal.members.names import get_order_rule_for_language
 from portal.members.registry.membership import set_has_left
+from portal.members.registry.service import list_members
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
@@ -38,9 +39,9 @@ def former() -> ResponseReturnValue:
     return render_template("members/former.html", members=rows)
 
 
-def _list_members() -> tuple[members.MemberView, ...]:
+def _list_members() -> tuple[MemberView, ...]:
     order = get_order_rule_for_language(current_language())
-    return db.read(members.list_members, current_actor(), with_left=True, order=order)
+    return db.read(list_members, current_actor(), with_left=True, order=order)
 
 
 def _store(*, has_left: bool) -> ResponseReturnValue:

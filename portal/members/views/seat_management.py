@@ -17,11 +17,27 @@ from portal.core.errors import (
 )
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission, Role
-from portal.members import service as members
+from portal.members.affiliates import list_affiliate_people
 from portal.members.authority_rules import BINDING_ROLES
+from portal.members.dto import ROLE_LABELS
 from portal.members.forms.registry import ChooseSeatForm, EndSeatForm, HandOverForm, InviteForm, SeatForm
-from portal.members.invitations.handover import HANDOVER_BINDING
-from portal.members.seats.service import CHANGE_ROLES_BINDING, END_SEAT_BINDING, require_administrator
+from portal.members.invitations import handover
+from portal.members.invitations.handover import HANDOVER_BINDING, get_pending_successor
+from portal.members.invitations.service import invite_person, resend_invitation, revoke_invitation
+from portal.members.registry.service import get_member
+from portal.members.seats.authority import list_seat_claims
+from portal.members.seats.safeguards import is_last_manager
+from portal.members.seats.service import (
+    CHANGE_ROLES_BINDING,
+    END_SEAT_BINDING,
+    end_seat,
+    get_seat,
+    grant_roles,
+    list_person_seats,
+    list_seats,
+    require_administrator,
+)
+from portal.members.setup.officers import get_self_appointment_error
 from portal.members.views.base import (
     bp,
     get_default_mail_language,
@@ -53,14 +69,14 @@ def _suggest_roles(member_id: str | None) -> list[str]:
     """Return the roles to preselect: signatory, if the member does not have one yet."""
     if member_id is None:
         return []
-    seats = db.read(members.list_seats, current_actor(), member_id=member_id)
+    seats = db.read(list_seats, current_actor(), member_id=member_id)
     return [] if any(Role.signatory in seat.granted for seat in seats) else [Role.signatory.value]
 
 
 def _invite(member_id: str | None) -> ResponseReturnValue:
     act = current_actor()
-    member = db.read(members.get_member, act, member_id=member_id) if member_id else None
-    candidates = db.read(members.list_affiliate_people, act, member_id=member_id) if member_id else ()
+    member = db.read(get_member, act, member_id=member_id) if member_id else None
+    candidates = db.read(list_affiliate_people, act, member_id=member_id) if member_id else ()
     invitee = next(
         (candidate for candidate in candidates if candidate.person_id == request.args.get("person")), None
     )
@@ -74,7 +90,7 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded):
             invitation = db.run(
-                members.invite_person,
+                invite_person,
                 form.verify_step_up(),
                 email=form.email.data,
                 name=form.name.data or "",
@@ -97,10 +113,10 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
 def resend(invitation_id: str) -> ResponseReturnValue:
     """Resend an invitation with a new link."""
     try:
-        invitation = db.run(members.resend_invitation, current_actor(), invitation_id=invitation_id)
+        invitation = db.run(resend_invitation, current_actor(), invitation_id=invitation_id)
     except Conflict as error:
         flash_problem(error.sentence)
-        return redirect(validate_local_path(request.form.get("next")) or url_for("desk.home"), 303)
+        return redirect(validate_local_path(request.form.get("next")) or url_for("home.index"), 303)
     message = describe_sending(
         msg("New invitation sent to %(email)s. The previous link no longer works.", email=invitation.email)
     )
@@ -110,7 +126,7 @@ def resend(invitation_id: str) -> ResponseReturnValue:
 @route(bp, "/invitations/<invitation_id>/revoke", Permission.invitation_revoke, methods=["POST"])
 def revoke(invitation_id: str) -> ResponseReturnValue:
     """Revoke an invitation."""
-    member_id = db.run(members.revoke_invitation, current_actor(), invitation_id=invitation_id)
+    member_id = db.run(revoke_invitation, current_actor(), invitation_id=invitation_id)
     return redirect_to_seats(msg("Invitation revoked."), member_id)
 
 
@@ -125,17 +141,15 @@ def seats() -> ResponseReturnValue:
     if form.validate_on_submit():
         switch_seat(form.seat.data)
         return redirect(validate_local_path(form.next.data) or url_for("home.index"), 303)
-    own_seats = db.fetch(members.list_person_seats, act.person_id or "")
-    return render_template(
-        "members/seats.html", form=form, seats=own_seats, role_labels=members.ROLE_LABELS, act=act
-    )
+    own_seats = db.fetch(list_person_seats, act.person_id or "")
+    return render_template("members/seats.html", form=form, seats=own_seats, role_labels=ROLE_LABELS, act=act)
 
 
 @route(bp, "/seats/<seat_id>", Permission.seat_manage, methods=["GET", "POST"])
 def seat(seat_id: str) -> ResponseReturnValue:
     """Show a seat and its authority, and change its roles or end it. Changes require a step-up."""
     act = current_actor()
-    view = db.read(members.get_seat, act, seat_id=seat_id)
+    view = db.read(get_seat, act, seat_id=seat_id)
     action = request.form.get("do", "save")
     form_args = {"formdata": None} if action == "end" else {}  # Ending the seat uses a separate form.
     form = SeatForm(
@@ -161,13 +175,13 @@ def seat(seat_id: str) -> ResponseReturnValue:
         sent=submitted,
         may_appoint_self=view.person_id == act.person_id
         and Role.officer in view.granted
-        and not db.read(members.get_self_appointment_error, act),
+        and not db.read(get_self_appointment_error, act),
         seat=view,
         problems=submitted.problems,
-        claims=db.read(members.list_seat_claims, act, seat_id=seat_id),
+        claims=db.read(list_seat_claims, act, seat_id=seat_id),
         act=act,
-        last=db.fetch(members.is_last_manager, seat_id),
-        successor=db.read(members.get_pending_successor, act, seat_id=seat_id),
+        last=db.fetch(is_last_manager, seat_id),
+        successor=db.read(get_pending_successor, act, seat_id=seat_id),
     )
     return page, submitted.status_code
 
@@ -176,7 +190,7 @@ def seat(seat_id: str) -> ResponseReturnValue:
 def hand_over(seat_id: str) -> ResponseReturnValue:
     """Invite a colleague to take over a seat."""
     act = current_actor()
-    view = db.read(members.get_seat, act, seat_id=seat_id)
+    view = db.read(get_seat, act, seat_id=seat_id)
     require_administrator(act, view.member_id)
     form = HandOverForm().bind_to(HANDOVER_BINDING, seat_id)
     if not form.is_submitted() and view.standing is not None and view.standing.vouched:
@@ -184,7 +198,7 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
     if form.validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound):
             invitation = db.run(
-                members.hand_over,
+                handover.hand_over,
                 form.verify_step_up(),
                 seat_id=seat_id,
                 email=form.email.data,
@@ -205,7 +219,7 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
         form=form,
         seat=view,
         problems=form.problems,
-        role_labels=members.ROLE_LABELS,
+        role_labels=ROLE_LABELS,
     )
     return page, form.status_code
 
@@ -213,10 +227,10 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
 def _apply_seat_change(form: SeatForm | EndSeatForm, seat_id: str) -> LazyMessage:
     act = form.verify_step_up()
     if isinstance(form, EndSeatForm):
-        db.run(members.end_seat, act, seat_id=seat_id)
+        db.run(end_seat, act, seat_id=seat_id)
         return msg("User removed.")
     db.run(
-        members.grant_roles,
+        grant_roles,
         act,
         seat_id=seat_id,
         roles=form.roles.roles,

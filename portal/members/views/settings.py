@@ -13,7 +13,7 @@ from portal.core.assurance import ASSURANCE_LABELS, Assurance
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.dto import AssociationView
 from portal.members.forms.settings import (
     AssociationDetailsForm,
     AssuranceForm,
@@ -22,6 +22,18 @@ from portal.members.forms.settings import (
     SettingsForm,
     SigningRulesForm,
 )
+from portal.members.registry.service import (
+    find_association,
+    get_association,
+    set_association,
+    update_association_settings,
+)
+from portal.members.setup.officers import (
+    SELF_APPOINTMENT_BINDING,
+    appoint_self_as_officer,
+    get_self_appointment_error,
+)
+from portal.members.setup.settings import ASSURANCE_BINDING, change_assurance
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -33,14 +45,14 @@ from portal.web.responses import flash_and_redirect
 
 
 @bp.app_template_global("find_association")
-def _find_association() -> members.AssociationView | None:
-    return db.read(members.find_association, current_actor())
+def _find_association() -> AssociationView | None:
+    return db.read(find_association, current_actor())
 
 
 @route(bp, "/settings", Permission.member_read)
 def settings() -> ResponseReturnValue:
     """List the settings pages that the user may open."""
-    association = db.read(members.find_association, current_actor())
+    association = db.read(find_association, current_actor())
     level = ASSURANCE_LABELS[association.assurance] if association else None
     return render_template("members/settings/index.html", association=association, level=level)
 
@@ -49,14 +61,14 @@ def settings() -> ResponseReturnValue:
 @preserve_fields("code")
 def edit_association() -> ResponseReturnValue:
     """Enter or change the association's details."""
-    association = db.read(members.find_association, current_actor())
+    association = db.read(find_association, current_actor())
     form = AssociationDetailsForm.from_view(association)
     zone = get_hooks().get_default_time_zone()
     if request.method == "GET":
         form.timezone.data = zone
 
     def save() -> LazyMessage:
-        db.run(members.set_association, current_actor(), **form.values, with_seal=True)
+        db.run(set_association, current_actor(), **form.values, with_seal=True)
         return msg("Settings saved.")
 
     is_zone_fixed = current_settings().is_timezone_fixed
@@ -80,12 +92,10 @@ def signing_rules() -> ResponseReturnValue:
 @route(bp, "/settings/assurance", Permission.association_govern, methods=["GET", "POST"])
 def assurance() -> ResponseReturnValue:
     """Explain the assurance levels and change the association's."""
-    form = AssuranceForm(level=db.fetch(members.get_association).assurance.value).bind_to(
-        members.ASSURANCE_BINDING
-    )
+    form = AssuranceForm(level=db.fetch(get_association).assurance.value).bind_to(ASSURANCE_BINDING)
 
     def save() -> LazyMessage:
-        if db.run(members.change_assurance, form.verify_step_up(), level=Assurance(form.level.data)):
+        if db.run(change_assurance, form.verify_step_up(), level=Assurance(form.level.data)):
             return msg(
                 "Assurance level changed. The new level applies to letters sent for signature from now on."
             )
@@ -97,23 +107,21 @@ def assurance() -> ResponseReturnValue:
 @route(bp, "/settings/officer", Permission.association_govern, methods=["GET", "POST"])
 def officer() -> ResponseReturnValue:
     """Choose who countersigns: the administrator, where that is allowed, or someone to invite."""
-    form = SelfAppointmentForm().bind_to(members.SELF_APPOINTMENT_BINDING)
+    form = SelfAppointmentForm().bind_to(SELF_APPOINTMENT_BINDING)
 
     def save() -> LazyMessage:
-        db.run(members.appoint_self_as_officer, form.verify_step_up(), title=form.title.data)
+        db.run(appoint_self_as_officer, form.verify_step_up(), title=form.title.data)
         return msg("You can now countersign letters.")
 
-    obstacle = db.read(members.get_self_appointment_error, current_actor())
+    obstacle = db.read(get_self_appointment_error, current_actor())
     return _handle_form(form, save, "members/settings/officer.html", obstacle=obstacle)
 
 
 def _handle_settings_group(form_class: type[SettingsForm], template: str) -> ResponseReturnValue:
-    form = form_class.from_view(db.fetch(members.get_association))
+    form = form_class.from_view(db.fetch(get_association))
 
     def save() -> LazyMessage:
-        db.run(
-            members.update_association_settings, current_actor(), choices=form.choices, shown=form.shown.data
-        )
+        db.run(update_association_settings, current_actor(), choices=form.choices, shown=form.shown.data)
         return msg("Settings saved.")
 
     return _handle_form(form, save, template)

@@ -17,10 +17,21 @@ from portal.core.errors import (
 )
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.identity import service as identity
+from portal.identity.sso.diagnostics import ProviderTestResult, probe_provider
+from portal.identity.sso.presets import PRESETS
+from portal.identity.sso.providers import (
+    ProviderView,
+    add_provider,
+    change_provider,
+    disable_provider,
+    enable_provider,
+    get_provider,
+    list_providers,
+)
 from portal.identity.views.sso import current_sso_config
-from portal.members import service as members
+from portal.members.dto import MemberView
 from portal.members.forms.registry import ProviderForm, ProviderToggleForm
+from portal.members.registry.service import get_member
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -28,8 +39,8 @@ from portal.web.form_errors import collect_form_errors
 from portal.web.responses import flash_and_redirect
 
 
-def _load_member(member_id: str | None) -> members.MemberView | None:
-    return db.read(members.get_member, current_actor(), member_id=member_id) if member_id else None
+def _load_member(member_id: str | None) -> MemberView | None:
+    return db.read(get_member, current_actor(), member_id=member_id) if member_id else None
 
 
 # --- Listing and adding providers ---
@@ -52,7 +63,7 @@ def _render_provider_list(member_id: str | None) -> ResponseReturnValue:
     return render_template(
         "members/company_sign_in.html",
         member=_load_member(member_id),
-        providers=db.read(identity.list_providers, act, member_id=member_id),
+        providers=db.read(list_providers, act, member_id=member_id),
         may_manage=act.may(Permission.provider_manage),
     )
 
@@ -75,7 +86,7 @@ def _handle_new_provider(member_id: str | None) -> ResponseReturnValue:
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, Conflict, StepUpRequiredError, RateLimitExceeded):
             added = db.run(
-                identity.add_provider,
+                add_provider,
                 form.verify_step_up(),
                 member_id=member_id,
                 issuer=form.issuer.data or "",
@@ -89,7 +100,7 @@ def _handle_new_provider(member_id: str | None) -> ResponseReturnValue:
         form=form,
         member=member,
         problems=form.problems,
-        presets=identity.PRESETS,
+        presets=PRESETS,
     )
     return page, form.status_code
 
@@ -100,10 +111,10 @@ def _handle_new_provider(member_id: str | None) -> ResponseReturnValue:
 @route(bp, "/oidc-providers/<provider_id>", Permission.provider_read, methods=["GET", "POST"])
 def provider(provider_id: str) -> ResponseReturnValue:
     """Show, test, edit, disable or enable a provider."""
-    view = db.read(identity.get_provider, current_actor(), provider_id=provider_id)
+    view = db.read(get_provider, current_actor(), provider_id=provider_id)
     action = request.form.get("do", "save")
     test_result = (
-        identity.probe_provider(current_actor(), provider_id=provider_id, setup=current_sso_config())
+        probe_provider(current_actor(), provider_id=provider_id, setup=current_sso_config())
         if action == "ask"
         else None
     )
@@ -124,7 +135,7 @@ def provider(provider_id: str) -> ResponseReturnValue:
     return flash_and_redirect(message, "members.provider", provider_id=provider_id)
 
 
-def _build_provider_form(view: identity.ProviderView, *, is_submitted: bool) -> ProviderForm:
+def _build_provider_form(view: ProviderView, *, is_submitted: bool) -> ProviderForm:
     hours = None if view.max_age is None else int(view.max_age.total_seconds() // 3600)
     form_args: dict[str, Any] = {} if is_submitted else {"formdata": None}
     return ProviderForm(
@@ -142,22 +153,20 @@ def _apply_provider_action(
 ) -> LazyMessage:
     act = form.verify_step_up()
     if isinstance(form, ProviderForm):
-        db.run(
-            identity.change_provider, act, provider_id=provider_id, setup=current_sso_config(), **form.values
-        )
+        db.run(change_provider, act, provider_id=provider_id, setup=current_sso_config(), **form.values)
         return msg("Identity provider updated.")
     if action == "enable":
-        db.run(identity.enable_provider, act, provider_id=provider_id)
+        db.run(enable_provider, act, provider_id=provider_id)
         return msg("Identity provider enabled.")
-    db.run(identity.disable_provider, act, provider_id=provider_id)
+    db.run(disable_provider, act, provider_id=provider_id)
     return msg("Identity provider disabled. Its users have been signed out and will be notified by email.")
 
 
 def _render_provider(
-    view: identity.ProviderView,
+    view: ProviderView,
     form: ProviderForm | ProviderToggleForm,
     *,
-    test_result: identity.ProviderTestResult | None = None,
+    test_result: ProviderTestResult | None = None,
     problems: tuple[FieldError, ...] = (),
     status: int = 200,
 ) -> ResponseReturnValue:

@@ -16,7 +16,7 @@ from http.client import HTTPException
 from threading import Event
 from typing import Any, ClassVar, Final, cast
 
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.lib import http_client
 from portal.notifications.content.mime import is_letter
 from portal.notifications.graph import sign_in

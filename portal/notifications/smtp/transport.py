@@ -17,8 +17,8 @@ from threading import Timer
 from typing import Final
 from urllib.parse import unquote, urlsplit
 
-from portal.config import LOOPBACK, Settings
 from portal.config.mail import DEFAULT_SENDER, split_sender
+from portal.config.settings import LOOPBACK, Settings
 from portal.lib.http_client import PUBLIC_ONLY, AddressNotAllowedError, EgressPolicy
 from portal.notifications.headers import to_ascii_domain
 from portal.notifications.mailer import REPLY_SECONDS, MailFailure, MailServerError

@@ -18,7 +18,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Final
 
-from portal.config import Settings
+from portal.config.settings import Settings
 
 _PIPE_VARIABLE: Final = "_RENSHO_UPLOAD_PIPE"
 

@@ -27,8 +27,9 @@ from portal.identity import cleanup
 from portal.letters.installation import Installation
 from portal.letters.issuance import cancellation as letters
 from portal.lib.storage.store import OWNER_OBJECT_NAME
-from portal.members import service as members
 from portal.members.invitations.revocation import revoke_staff_invitations
+from portal.members.registry.service import find_association
+from portal.members.seats.service import list_active_seats
 from portal.notifications import delivery, mailer, outbox
 from portal.ops.backup import restore
 from portal.ops.backup.archive import BackupReader, open_backup_archive
@@ -192,7 +193,7 @@ def _replace_lost_seal(installation: Installation, act: Actor) -> None:
     """Create a self-signed seal unless the stored one can be read. An uploaded seal stays in force."""
     stored = db.fetch(settings_store.load_sections).get(settings_store.Section.default_seal)
     is_readable = stored and stored.decrypt(installation.settings.secrets)
-    if not is_readable and db.read(members.find_association, act):
+    if not is_readable and db.read(find_association, act):
         changes.create_default_seal(act, installation.settings, replace=True)
 
 
@@ -228,7 +229,7 @@ def _start_new_log(
     letters.cancel_unsealed_issues(session, act)
     unscheduled = letters.cancel_imminent_publications(session, act)
     votes = resume_open_rounds(session, act, backup_at=gap.at)
-    for seat in members.list_active_seats(session, None):
+    for seat in list_active_seats(session, None):
         outbox.enqueue_message(
             session,
             act,

@@ -17,7 +17,7 @@ from portal import db
 from portal.audit import log
 from portal.audit.hold import Hold, find_hold, is_recovery_due, store_hold
 from portal.audit.public_log import list_public_entries
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor, require_permission, step_up_binding, system_actor
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
@@ -25,7 +25,7 @@ from portal.core.permissions import Permission
 from portal.identity import cleanup
 from portal.jobs.registry import throttle_check
 from portal.letters import embargo
-from portal.members import service as members
+from portal.members.registry.service import find_association
 from portal.ops.backup.running_mark import read_mark, remove_mark, write_mark
 
 BINDING: Final = "recover"
@@ -73,7 +73,7 @@ def hold_if_interrupted(settings: Settings, act: Actor) -> None:
 
 
 def _start_hold(session: Session, act: Actor) -> None:
-    if find_hold(session) or not members.find_association(session, act):
+    if find_hold(session) or not find_association(session, act):
         return
     (last,) = list_public_entries(session, act, limit=1)
     store_hold(session, Hold(log.get_log_size(session), last.at))

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Final
 
 from portal import db
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.files import sync_folder, write_file_atomically
 from portal.core.i18n.messages import LazyMessage, message_from_json, msg
 from portal.lib.storage.factory import open_file_store

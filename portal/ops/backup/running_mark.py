@@ -10,7 +10,7 @@ from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.files import write_file_atomically
 
 

@@ -19,14 +19,15 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit.hold import find_hold
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor
 from portal.core.errors import PortalError
 from portal.core.files import sync_folder
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.letters.installation import Installation
 from portal.lib.storage.backend import StorageUnavailableError
-from portal.members import service as members
+from portal.members.registry.service import find_association
+from portal.members.setup.settings import get_time_zone
 from portal.ops.backup import key_encryption, retention
 from portal.ops.backup.archive import open_backup_archive
 from portal.ops.backup.create import BackupSummary, create_backup
@@ -47,7 +48,7 @@ _MAX_RETRY_GAP: Final = timedelta(hours=6)
 
 def get_last_backup_time(session: Session, act: Actor, *, settings: Settings) -> datetime:
     """Return the latest time, up to the actor's, for which a backup was scheduled (UTC)."""
-    zone = ZoneInfo(members.get_time_zone(session, settings))
+    zone = ZoneInfo(get_time_zone(session, settings))
     today = act.at.astimezone(zone).date()
     times = (
         datetime.combine(today - timedelta(days=days), BACKUP_TIME, zone).astimezone(UTC) for days in (0, 1)
@@ -61,7 +62,7 @@ def is_backup_due(session: Session, act: Actor, *, settings: Settings) -> bool:
     Nothing is due during a hold, or before setup. A server that restarts on an empty disk would otherwise
     write the folder's newest backup, which is the one that an operator restores.
     """
-    if members.find_association(session, act) is None or find_hold(session):
+    if find_association(session, act) is None or find_hold(session):
         return False
     stored = records.get_records(session, act)
     last, attempt = stored.get(Operation.scheduled_backup), stored.get(Operation.backup_attempt)

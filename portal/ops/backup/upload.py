@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import IO, Final
 
 from portal import db
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, PortalError
 from portal.core.i18n.messages import LazyMessage, join_messages, msg

@@ -20,7 +20,7 @@ from portal.audit import integrity, log
 from portal.audit.hold import HOLD_MESSAGE, find_hold
 from portal.audit.public_log import list_public_entries
 from portal.audit.recovery import find_recovery_since
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor
 from portal.core.extras import READINGS
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural, multilingual_message
@@ -29,8 +29,9 @@ from portal.letters.installation import Installation
 from portal.letters.seal import revocation
 from portal.letters.seal.signer import REVOKED, SELF_MADE_NOTICE
 from portal.letters.verification import service as verification
-from portal.notifications import delivery, diagnostics
+from portal.notifications import diagnostics
 from portal.notifications.graph.sign_in import describe_failure
+from portal.notifications.leases import has_due_message
 from portal.notifications.queue_status import get_queue_status
 from portal.ops import mail_sign_in
 from portal.ops.backup import file_refs, schedule
@@ -203,7 +204,7 @@ def _has_overdue_work(session: Session, act: Actor, *, is_mail_held: bool) -> bo
         return True
     # A rate limit can hold back a large batch for longer.
     long_ago = replace(act, at=act.at - 4 * MAX_WORKER_DELAY)
-    if not is_mail_held and delivery.has_due_message(session, long_ago):
+    if not is_mail_held and has_due_message(session, long_ago):
         return True
     checkpoint, newest = log.get_latest_checkpoint(session), list_public_entries(session, act, limit=1)
     is_signed = checkpoint is not None and checkpoint.size >= log.get_log_size(session)

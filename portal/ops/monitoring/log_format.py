@@ -18,7 +18,7 @@ from datetime import UTC, datetime
 from types import TracebackType
 from typing import Any, Final
 
-from portal.config import ROOT, Settings
+from portal.config.settings import ROOT, Settings
 from portal.core.correlation import get_correlation_id
 
 MAX_LOGGED_FRAMES: Final = 12

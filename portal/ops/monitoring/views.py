@@ -13,7 +13,7 @@ from sqlalchemy.exc import SQLAlchemyError
 from werkzeug.exceptions import HTTPException
 
 from portal import db
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.core.paths import format_command

@@ -9,13 +9,14 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.config import InvalidSettingError, Settings
+from portal.config.settings import Settings
+from portal.config.variables import InvalidSettingError
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.identity.rate_limits import count_attempt, get_rate_limits
-from portal.members import service as members
+from portal.members.registry.service import get_association
 from portal.notifications.failures.resend import ResendPolicy, reissue_test_inbox
 from portal.notifications.queue_status import resume_queue
 from portal.ops.settings import store
@@ -119,7 +120,7 @@ def create_default_seal(act: Actor, settings: Settings, *, replace: bool = False
     Call this outside a transaction, because generating the key is slow. Raise `NotFound` before setup.
     """
     require_permission(act, PERMISSION, about=step_up_binding(BINDING, Section.seal.value))
-    association = db.fetch(members.get_association)
+    association = db.fetch(get_association)
     name = get_localized_text(association.names, association.language)
     values, certificates = generate_stored_seal(name, act.at)
 

@@ -13,7 +13,7 @@ from asn1crypto import pem
 from asn1crypto import x509 as asn1_x509
 from cryptography import x509
 
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.encryption import Secrets
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.seal.chain import OPERATOR_POLICY, UPLOAD_POLICY

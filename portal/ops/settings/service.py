@@ -14,9 +14,10 @@ from functools import lru_cache, partial
 from typing import Final
 
 from portal import db
-from portal.config import InvalidSettingError, Settings
 from portal.config.mail import read_mail_settings
+from portal.config.settings import Settings
 from portal.config.timestamps import read_tsa_settings
+from portal.config.variables import InvalidSettingError
 from portal.core.actor import system_actor
 from portal.core.encryption import Secrets
 from portal.core.errors import DatabaseBusyError

@@ -11,7 +11,7 @@ from flask import Blueprint, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, PortalError, RateLimitExceeded, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg

@@ -21,6 +21,8 @@ from portal.ops.monitoring.checks import Finding, Level
 from portal.ops.system import records
 from portal.ops.system.records import Operation, Record
 from portal.tasks import service as tasks
+from portal.tasks.dto import NextLink, TaskStep
+from portal.tasks.runner import TaskHandler, TaskProgress, TaskResult
 
 FULL_CHECK_TASK: Final = "system.check"
 MAX_STORED_FINDINGS: Final = 50
@@ -70,16 +72,16 @@ def request_full_check(session: Session, act: Actor) -> str:
         kind=FULL_CHECK_TASK,
         key=FULL_CHECK_TASK,
         title=msg("Run all checks"),
-        steps=(tasks.TaskStep(msg("Check the email server, log and files")),),
+        steps=(TaskStep(msg("Check the email server, log and files")),),
         payload={},
-        onward=tasks.NextLink("/settings/status", msg("View system status")),
+        onward=NextLink("/settings/status", msg("View system status")),
     )
 
 
-def make_full_check_handler(installation: Installation) -> tasks.TaskHandler:
+def make_full_check_handler(installation: Installation) -> TaskHandler:
     """Return the handler of the task that `request_full_check` enqueues."""
 
-    def run(act: Actor, _payload: Mapping[str, Any], progress: tasks.TaskProgress) -> tasks.TaskResult:
+    def run(act: Actor, _payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         require_permission(act, Permission.association_edit)
         all_findings = []
         for finding in checks.run_full_checks(installation, system_actor(progress.now())):
@@ -95,6 +97,6 @@ def make_full_check_handler(installation: Installation) -> tasks.TaskHandler:
             records.save_record(session, act, Operation.full_check, {"findings": rows})
             return msg("The checks found errors.") if has_errors else msg("Checks completed.")
 
-        return tasks.TaskResult(save, is_failure=has_errors)
+        return TaskResult(save, is_failure=has_errors)
 
     return run

@@ -1,4 +1,4 @@
-"""A company's page, changes to its people, and merging. Importing a module adds its routes to the blueprint."""
+"""A company's page, changes to its people, and merging. Importing a module adds its routes."""
 
 from portal.people.views import changes, company, member_merge
 from portal.people.views.base import bp

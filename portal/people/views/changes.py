@@ -21,7 +21,7 @@ from portal.core.errors import NotFound, PortalError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission, Role
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
+from portal.members.dto import MemberView, SeatView
 from portal.members.forms.replacement import ReplacementForm
 from portal.members.invitations.revocation import can_join_without_account
 from portal.members.people.access import needs_step_up
@@ -29,6 +29,7 @@ from portal.members.people.colleagues import CompanyPerson, get_person_entry_id
 from portal.members.people.replacement import find_signer_seat
 from portal.members.people.service import add_colleague
 from portal.members.people.signers import find_company_signer
+from portal.members.registry.service import get_member
 from portal.people import changes
 from portal.people.listing import PersonEntry, list_people
 from portal.people.views.base import bp
@@ -96,7 +97,7 @@ class _PersonForm(ReplacementForm):
     is_strict = False
     changes_roles = False
     """Whether saving may invite someone to a role, or end one."""
-    signer_seat: members.SeatView | None = None
+    signer_seat: SeatView | None = None
 
     @property
     def person(self) -> CompanyPerson:
@@ -227,7 +228,7 @@ def choose_signer(member_id: str) -> ResponseReturnValue:
     if entry:
         form.email.data = entry.person.email
     elif not form.is_submitted():
-        _suggest_contact(form, db.read(members.get_member, act, member_id=member_id))
+        _suggest_contact(form, db.read(get_member, act, member_id=member_id))
     cases = db.read(changes.list_open_cases, act, member_id=member_id, email=entry.key if entry else "")
     form.offer_cases([view.stage for view in cases.values()])
     former = next((other for other in people if other.is_signer and other is not entry), None)
@@ -248,7 +249,7 @@ def choose_signer(member_id: str) -> ResponseReturnValue:
     return _render("signer", member_id, form, entry, former=former and former.person)
 
 
-def _suggest_contact(form: _PersonForm, member: members.MemberView) -> None:
+def _suggest_contact(form: _PersonForm, member: MemberView) -> None:
     """Fill in a contact who has no email address yet, and so is not among the company's people."""
     if not member.contact_email:
         form.name.data, form.title.data = member.contact_name, member.contact_title
@@ -314,7 +315,7 @@ def _return_to_company(message: LazyMessage, member_id: str) -> ResponseReturnVa
 def _render(
     name: str, member_id: str, form: _PersonForm, entry: PersonEntry | None = None, **context: Any
 ) -> ResponseReturnValue:
-    member = db.read(members.get_member, current_actor(), member_id=member_id)
+    member = db.read(get_member, current_actor(), member_id=member_id)
     signatures = db.fetch(list_unissued_signatures, member_id) if entry and entry.cases else []
     page = render_template(
         f"people/{name}.html",

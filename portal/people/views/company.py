@@ -10,9 +10,13 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
+from portal.members.affiliates import list_affiliates
+from portal.members.dto import ROLE_LABELS
 from portal.members.invitations.overview import get_join_statuses
 from portal.members.invitations.revocation import can_join_without_account
+from portal.members.invitations.service import list_invitations
+from portal.members.member_merge import list_merged_entries, resolve_merged_member
+from portal.members.registry.service import get_member
 from portal.members.views.directory import get_allowed_actions
 from portal.people.listing import PersonEntry, list_former_people, list_people
 from portal.people.views.base import bp
@@ -32,10 +36,10 @@ _RELATED_PAGES = (
 def show(member_id: str) -> ResponseReturnValue:
     """Show a member's entry, people and invitations."""
     act = current_actor()
-    current_id = db.read(members.resolve_merged_member, act, member_id=member_id)
+    current_id = db.read(resolve_merged_member, act, member_id=member_id)
     if current_id != member_id and act.is_staff:
         return redirect(url_for("people.show", member_id=current_id), 302)
-    member = db.read(members.get_member, act, member_id=member_id)
+    member = db.read(get_member, act, member_id=member_id)
     people = db.read(list_people, act, member_id=member_id)
     status = db.read(get_join_statuses, act).get(member_id) if act.may(Permission.member_edit) else None
     return render_template(
@@ -47,11 +51,11 @@ def show(member_id: str) -> ResponseReturnValue:
         has_signer=any(entry.is_signer for entry in people),
         former=db.read(list_former_people, act, member_id=member_id, current=people),
         signatures=_list_signatures_to_review(act, member_id, people),
-        affiliates=db.read(members.list_affiliates, act, member_id=member_id),
-        earlier=db.read(members.list_merged_entries, act, member_id=member_id) if act.is_staff else (),
-        invitations=db.read(members.list_invitations, act, member_id=member_id),
+        affiliates=db.read(list_affiliates, act, member_id=member_id),
+        earlier=db.read(list_merged_entries, act, member_id=member_id) if act.is_staff else (),
+        invitations=db.read(list_invitations, act, member_id=member_id),
         related=_list_related_pages(act, member_id),
-        role_labels=members.ROLE_LABELS,
+        role_labels=ROLE_LABELS,
         act=act,
         can=get_allowed_actions() | {"void": act.may(Permission.approval_void)},
     )

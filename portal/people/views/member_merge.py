@@ -10,7 +10,7 @@ from portal import db
 from portal.core.errors import Conflict, RateLimitExceeded, StepUpRequiredError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.registry.service import find_members_by_name, get_member
 from portal.members.views.affiliates import search_other_members
 from portal.people import member_merge
 from portal.people.views.base import bp
@@ -32,13 +32,11 @@ class MemberMergeForm(StepUpForm):
 def merge(member_id: str) -> ResponseReturnValue:
     """Choose a duplicate entry, preview the merge and confirm it."""
     act = current_actor()
-    member = db.read(members.get_member, act, member_id=member_id)
+    member = db.read(get_member, act, member_id=member_id)
     twin_id = request.form.get("twin", "") or request.args.get("twin", "")
     if not twin_id:
         text, matches = search_other_members(frozenset({member_id}))
-        similar = db.read(
-            members.find_members_by_name, act, names=list(member.names.values()), besides=member_id
-        )
+        similar = db.read(find_members_by_name, act, names=list(member.names.values()), besides=member_id)
         return render_template(
             "people/merge.html", member=member, plan=None, similar=similar, text=text, found=matches
         )

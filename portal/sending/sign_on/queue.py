@@ -23,7 +23,8 @@ from portal.letters.signer_summary import find_letter_withdrawal
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
 from portal.lib.company_names import list_similarity_keys, map_nested_keys
 from portal.lib.mentions import Term, TermIndex
-from portal.members.service import MemberView, list_members
+from portal.members.dto import MemberView
+from portal.members.registry.service import list_members
 from portal.sending.matching import get_name_keys, list_possible_members
 from portal.sending.signers import Signer
 from portal.signoffs import tally

@@ -29,7 +29,7 @@ from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.letters.service import find_letter_issue
 from portal.lib.pdf.images import describe_image
 from portal.lib.storage.store import FileStore
-from portal.members import service as members
+from portal.members.registry.logos import prepare_logo
 from portal.signoffs import preconditions
 from portal.signoffs.answers.entry import PrintedEntry, get_signatory_style, parse_printed_person
 from portal.signoffs.consents import Naming, fit_consents
@@ -121,7 +121,7 @@ def submit_request(
     """
     # The attempt is committed first, so that images that cannot be decoded count too.
     page = db.run(_admit, act, token, application)
-    png = members.prepare_logo(application.logo) if application.logo and page.entry.style == "logos" else None
+    png = prepare_logo(application.logo) if application.logo and page.entry.style == "logos" else None
     if png:
         files.put(png)
     return db.run(_store, act, page.round, application, png, earlier)

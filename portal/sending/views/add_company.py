@@ -15,19 +15,22 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, PortalError, StepUpRequiredError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.dto import SeatView
 from portal.members.forms.replacement import ReplacementForm
 from portal.members.people.replacement import find_signer_seat
 from portal.members.people.signers import find_company_signer, is_company_signer
+from portal.members.registry.service import find_members_by_name
 from portal.sending import service
+from portal.sending.drafts import suggest_signers
 from portal.sending.matching import Match
 from portal.sending.missing_names import MissingName, find_missing_company_name
 from portal.sending.signers import Signer
 from portal.sending.terms import find_terms
 from portal.sending.views.base import bp
 from portal.signoffs import service as signoffs
+from portal.signoffs.dto import RoundView
 from portal.signoffs.forms.future_letters import FutureLettersForm
-from portal.signoffs.quorum.evaluation import LocalizedName
+from portal.signoffs.quorum.rules import LocalizedName
 from portal.signoffs.requests import service as requests
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -126,12 +129,12 @@ def add_signer(round_id: str) -> ResponseReturnValue:
     return page, status
 
 
-def _find_missing_name(view: signoffs.RoundView, match: Match) -> MissingName | None:
+def _find_missing_name(view: RoundView, match: Match) -> MissingName | None:
     """Return the name to prompt for, once it is clear which company is meant."""
     return None if match.similar else db.fetch(find_missing_company_name, match, tuple(view.subject))
 
 
-def _find_replaced_seat(match: Match) -> members.SeatView | None:
+def _find_replaced_seat(match: Match) -> SeatView | None:
     """Return the account of the member's signer, if someone else was entered."""
     if match.member is None or db.fetch(is_company_signer, match.key, match.signer.email):
         return None
@@ -140,10 +143,8 @@ def _find_replaced_seat(match: Match) -> members.SeatView | None:
 
 def _find_signer(act: Actor, letter_id: str, form: AddSignerForm) -> Signer | None:
     """Return the signer of the one member that has the entered name, for staff to confirm."""
-    named = {one.id for one in db.read(members.find_members_by_name, act, names=[form.company.data or ""])}
-    signers = [
-        one for one in db.read(service.suggest_signers, act, letter_id=letter_id) if one.member_id in named
-    ]
+    named = {one.id for one in db.read(find_members_by_name, act, names=[form.company.data or ""])}
+    signers = [one for one in db.read(suggest_signers, act, letter_id=letter_id) if one.member_id in named]
     return signers[0] if len(signers) == 1 and signers[0].email else None
 
 

@@ -13,8 +13,9 @@ from portal.core.digest import digest_of
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.members import service as members
-from portal.sending import copies, service
+from portal.members.registry.service import get_association, list_members, set_association
+from portal.sending import copies
+from portal.sending.drafts import create_campaign, create_letter, save_signers, suggest_signers
 from portal.sending.forms import LetterForm
 from portal.sending.views.base import bp
 from portal.web.access import route
@@ -52,7 +53,7 @@ def new() -> ResponseReturnValue:
         "sending/parts.html" if form.pending else "sending/letter.html",
         form=form,
         problems=form.problems,
-        member_count=len(db.read(members.list_members, act)) if offers_members else 0,
+        member_count=len(db.read(list_members, act)) if offers_members else 0,
     )
     return page, form.status_code
 
@@ -65,7 +66,7 @@ def _start_letter(act: Actor, form: LetterForm) -> str | None:
         return None
     values = form.get_campaign_values()
     if form.start.data == "template":
-        campaign = db.run(service.create_campaign, act, **values)
+        campaign = db.run(create_campaign, act, **values)
         return url_for("drafting.brief", campaign_id=campaign.id, start="yes")
     letter = db.run(copies.copy_with_settings, act, letter_id=form.copy.data or "", **values)
     if letter.brief.get("readdressed"):
@@ -85,7 +86,7 @@ def _import_letter(act: Actor, form: LetterForm) -> str | None:
     if (imported := form.confirm_import(form.read_file())) is None:
         return None
     files = current_installation().files
-    letter = db.run(service.create_letter, act, imported=imported, files=files, **form.get_campaign_values())
+    letter = db.run(create_letter, act, imported=imported, files=files, **form.get_campaign_values())
     form.discard_pdf()
     if form.confirmed_address:
         _save_address(act, form.confirmed_address)
@@ -95,10 +96,10 @@ def _import_letter(act: Actor, form: LetterForm) -> str | None:
 
 
 def _save_address(act: Actor, lines: list[str]) -> None:
-    current = db.fetch(members.get_association)
+    current = db.fetch(get_association)
     is_japanese = current.uses_japanese and re.search("[ぁ-鿿]", "".join(lines))
     db.run(
-        members.set_association,
+        set_association,
         act,
         names=current.names,
         code=current.code,
@@ -112,9 +113,9 @@ def _save_address(act: Actor, lines: list[str]) -> None:
 
 def _list_all_members(act: Actor, letter_id: str) -> str:
     """List every member's signer. Return the URL of Review, or of Signers if a row needs attention."""
-    signers = db.read(service.suggest_signers, act, letter_id=letter_id)
+    signers = db.read(suggest_signers, act, letter_id=letter_id)
     try:
-        db.run(service.save_signers, act, letter_id=letter_id, signers=signers)
+        db.run(save_signers, act, letter_id=letter_id, signers=signers)
     except ValidationError:
         return url_for("sending.signers", letter_id=letter_id, all_members=1)
     return url_for("sending.review", letter_id=letter_id)

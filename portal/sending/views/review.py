@@ -30,15 +30,23 @@ from portal.drafting.readiness.consistency_checks import AnnexDoubt
 from portal.drafting.readiness.service import list_annex_doubts
 from portal.drafting.tracked_requests import NumberedRequest, list_requests
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
-from portal.members import service as members
 from portal.members.registry.ordering import list_member_ids
+from portal.members.registry.service import get_default_country
 from portal.members.views.contacts import decide_name
 from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
+from portal.sending.drafts import list_signers
 from portal.sending.email_preview import preview_requests
 from portal.sending.forms import CUSTOM_THRESHOLD, NO_THRESHOLD, THRESHOLD_LABELS, ReviewForm
 from portal.sending.missing_names import list_missing_names
-from portal.sending.review import list_annex_gaps, needs_note
+from portal.sending.review import (
+    Review,
+    build_review,
+    check_review,
+    list_annex_gaps,
+    needs_note,
+    render_preview,
+)
 from portal.sending.signer_notes import list_copied_names, list_kept_names, list_typed_exceptions
 from portal.sending.terms import (
     Terms,
@@ -54,6 +62,7 @@ from portal.sending.views.base import bp
 from portal.sending.views.unsent_entries import discard_entries, load_entries, store_entries
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections.edits import find_edit
+from portal.signoffs.dto import RoundView
 from portal.signoffs.forms.opening import (
     CONDITION_KIND_LABELS,
     DEFAULT_ROUND_DURATION,
@@ -62,14 +71,15 @@ from portal.signoffs.forms.opening import (
     list_hidden_rule_kinds,
     read_rule_editor,
 )
+from portal.signoffs.models import Visibility
 from portal.signoffs.quorum import builder
-from portal.signoffs.quorum.evaluation import describe_quorum_rule, parse_rule
-from portal.signoffs.quorum.rules import NO_MINIMUM, RULE_PRESETS
+from portal.signoffs.quorum.rules import NO_MINIMUM, RULE_PRESETS, describe_quorum_rule, parse_rule
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.earlier_signers import list_dropped_companies
 from portal.signoffs.rounds.frame import takes_supporters
 from portal.signoffs.rounds.opening import list_returning_supporters
-from portal.signoffs.rounds.queries import list_letter_rounds
+from portal.signoffs.rounds.queries import find_carried_round, list_letter_rounds
+from portal.signoffs.rounds.terms import RoundTerms
 from portal.signoffs.sign_on import links
 from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields
 from portal.web.access import route
@@ -94,13 +104,13 @@ def review(letter_id: str) -> ResponseReturnValue:
     with ``name_of`` it also decides that member's proposed name.
     """
     act = current_actor()
-    signers = db.read(service.list_signers, act, letter_id=letter_id)
+    signers = db.read(list_signers, act, letter_id=letter_id)
     try:
-        letter_review = db.read(service.build_review, act, letter_id=letter_id, signers=signers)
+        letter_review = db.read(build_review, act, letter_id=letter_id, signers=signers)
     except ValidationError:
         return _redirect_to_errors(act, letter_id)
     if (
-        sent_round := letter_review.sent_round or db.fetch(signoffs.find_carried_round, letter_id)
+        sent_round := letter_review.sent_round or db.fetch(find_carried_round, letter_id)
     ) is not None and not letter_review.changed_details:
         awaits_countersigning = letter_review.letter.supplements and signers and not letter_review.sent_round
         return _explain_already_sent(
@@ -121,7 +131,7 @@ def review(letter_id: str) -> ResponseReturnValue:
 
 
 def _apply_button(
-    act: Actor, form: ReviewForm, saved_form: ReviewForm, letter_review: service.Review
+    act: Actor, form: ReviewForm, saved_form: ReviewForm, letter_review: Review
 ) -> ResponseReturnValue:
     """Do what the pressed button asks, if any, and show Review unless the letter went out."""
     editor = _read_rule(form, letter_review)
@@ -156,16 +166,14 @@ def _apply_button(
     return _render_review(act, form, letter_review, editor)
 
 
-def _has_default_countries(letter_review: service.Review) -> bool:
+def _has_default_countries(letter_review: Review) -> bool:
     """Return True if a company would get the default country, or earlier releases may have assumed Japan."""
-    if not all(match.member for match in letter_review.matches) and db.fetch(members.get_default_country):
+    if not all(match.member for match in letter_review.matches) and db.fetch(get_default_country):
         return True
     return any(line.country == "JP" and "ja" not in line.names for line in letter_review.lines)
 
 
-def _build_form(
-    act: Actor, letter_review: service.Review, submitted: MultiDict[str, str] | None
-) -> ReviewForm:
+def _build_form(act: Actor, letter_review: Review, submitted: MultiDict[str, str] | None) -> ReviewForm:
     """Return the form with the *submitted* values, and otherwise the letter's saved terms and options."""
     form = ReviewForm(formdata=submitted, deadline=get_default_deadline())
     form.entries = submitted or MultiDict()
@@ -176,7 +184,7 @@ def _build_form(
         form.visibility.data, form.officers_needed.data = original.visibility.value, original.officers_needed
     elif submitted is None:
         # Without invited companies the choice is hidden, so the last letter's must not apply unseen.
-        visibility = db.read(find_last_visibility, act) if letter_review.lines else signoffs.Visibility.counts
+        visibility = db.read(find_last_visibility, act) if letter_review.lines else Visibility.counts
         form.visibility.data, form.officers_needed.data = (
             visibility.value,
             db.read(find_last_officer_count, act),
@@ -186,7 +194,7 @@ def _build_form(
         ):
             form.carry_terms(terms, act.at)
         elif letter_review.lines and (rule := db.read(find_last_rule, act)):
-            vote = signoffs.RoundTerms(act.at, visibility, form.officers_needed.data)
+            vote = RoundTerms(act.at, visibility, form.officers_needed.data)
             form.carry_terms(Terms(rule, vote, "", is_for_signing=False), act.at)
     campaign = db.read(campaigns.get_campaign, act, letter_review.letter.campaign_id)
     form.show_letter_options(campaign.letter_options)
@@ -209,7 +217,7 @@ def _build_form(
     return form
 
 
-def _explain_already_sent(round_: signoffs.RoundView, message: LazyMessage) -> ResponseReturnValue:
+def _explain_already_sent(round_: RoundView, message: LazyMessage) -> ResponseReturnValue:
     """Redirect to the vote, but first show any text that was typed and would otherwise be lost."""
     texts = (field for field in ReviewForm() if field.type in {"StringField", "TextAreaField"})
     if filled := [field for field in texts if field.data]:
@@ -217,7 +225,7 @@ def _explain_already_sent(round_: signoffs.RoundView, message: LazyMessage) -> R
     return flash_and_redirect(message, "status.show", round_id=round_.id)
 
 
-def _save_options(act: Actor, form: ReviewForm, letter_review: service.Review) -> service.Review:
+def _save_options(act: Actor, form: ReviewForm, letter_review: Review) -> Review:
     """Save the letter options, and return the review with them. The other entries stay in the form."""
     if (options := form.get_letter_options()) is None:
         return letter_review
@@ -233,7 +241,7 @@ def _save_options(act: Actor, form: ReviewForm, letter_review: service.Review) -
     return _reload_review(act, form, letter_review)
 
 
-def _collect_works(act: Actor, form: ReviewForm, letter_review: service.Review) -> service.Review:
+def _collect_works(act: Actor, form: ReviewForm, letter_review: Review) -> Review:
     """Turn on works lists, and return the review with their annex. The entries stay in the form."""
     campaign = db.read(campaigns.get_campaign, act, letter_review.letter.campaign_id)
     unchanged = {key: getattr(campaign, key) for key in ("title", "addressee", "summary", "order_rule")}
@@ -241,9 +249,9 @@ def _collect_works(act: Actor, form: ReviewForm, letter_review: service.Review) 
     return _reload_review(act, form, letter_review)
 
 
-def _reload_review(act: Actor, form: ReviewForm, letter_review: service.Review) -> service.Review:
+def _reload_review(act: Actor, form: ReviewForm, letter_review: Review) -> Review:
     signers = [match.signer for match in letter_review.matches]
-    updated_review = db.read(service.build_review, act, letter_id=letter_review.letter.id, signers=signers)
+    updated_review = db.read(build_review, act, letter_id=letter_review.letter.id, signers=signers)
     if form.seen.data == letter_review.digest:  # The user's own change does not make the page stale.
         form.seen.data = updated_review.digest
     return updated_review
@@ -258,7 +266,7 @@ def _redirect_to_errors(act: Actor, letter_id: str) -> ResponseReturnValue:
     return redirect(url_for("sending.signers", letter_id=letter_id), 303)
 
 
-def _read_rule(form: ReviewForm, letter_review: service.Review) -> RuleEditorState:
+def _read_rule(form: ReviewForm, letter_review: Review) -> RuleEditorState:
     """Return the rule of the chosen threshold, or of the rule builder. A supplement has no minimum."""
     editor = read_rule_editor(form, letter_review.lines, entries=form.entries)
     if letter_review.letter.supplements:
@@ -285,7 +293,7 @@ def _get_today(act: Actor) -> date:
     return act.at.astimezone(ZoneInfo(get_hooks().get_default_time_zone())).date()
 
 
-def _read_requests(act: Actor, form: ReviewForm, letter_review: service.Review) -> list[NumberedRequest]:
+def _read_requests(act: Actor, form: ReviewForm, letter_review: Review) -> list[NumberedRequest]:
     """Return the numbered requests with what was entered, unless an item's date has since changed."""
     if letter_review.letter.supplements or not letter_review.frame["addressee"]["names"]:
         return []
@@ -300,7 +308,7 @@ def _read_requests(act: Actor, form: ReviewForm, letter_review: service.Review) 
     ]
 
 
-def _confirm_requests(act: Actor, form: ReviewForm, letter_review: service.Review) -> list[NumberedRequest]:
+def _confirm_requests(act: Actor, form: ReviewForm, letter_review: Review) -> list[NumberedRequest]:
     """Return the requests that the form included. Raise `ValidationError` for an impossible deadline."""
     shown = [
         item for item in _read_requests(act, form, letter_review) if f"stated_{item.key}" in request.form
@@ -318,7 +326,7 @@ def _confirm_requests(act: Actor, form: ReviewForm, letter_review: service.Revie
     return shown
 
 
-def _was_already_circulated(act: Actor, letter_review: service.Review) -> bool:
+def _was_already_circulated(act: Actor, letter_review: Review) -> bool:
     """Return True if circulating sent no new link. At Strict, links do not show who was emailed."""
     letter = letter_review.letter
     if letter_review.is_changed or db.fetch(requests.needs_step_up, letter.campaign_id):
@@ -327,22 +335,22 @@ def _was_already_circulated(act: Actor, letter_review: service.Review) -> bool:
     return bool(sent_requests) and all(sent.sent_at < act.at for sent in sent_requests)
 
 
-def _needs_step_up(act: Actor, form: ReviewForm, letter_review: service.Review) -> bool:
+def _needs_step_up(act: Actor, form: ReviewForm, letter_review: Review) -> bool:
     return db.read(service.needs_invitations, act, review=letter_review, strict=bool(form.strict.data))
 
 
-def _offers_copies(letter_review: service.Review) -> bool:
+def _offers_copies(letter_review: Review) -> bool:
     """Return True if the companies have colleagues who can be copied. At Strict, nobody can."""
     is_strict = db.fetch(requests.needs_step_up, letter_review.letter.campaign_id)
     return not is_strict and bool(db.fetch(list_copied_names, letter_review))
 
 
-def _changes_accounts(form: ReviewForm, letter_review: service.Review) -> bool:
+def _changes_accounts(form: ReviewForm, letter_review: Review) -> bool:
     typed = db.fetch(list_typed_exceptions, letter_review)
     return any(one.usual_seat and one.match.key in (form.appoint.data or ()) for one in typed)
 
 
-def _list_doubts(act: Actor, letter_review: service.Review) -> list[AnnexDoubt]:
+def _list_doubts(act: Actor, letter_review: Review) -> list[AnnexDoubt]:
     letter = letter_review.letter
     rounds = db.fetch(list_letter_rounds, letter.id) if letter.latest else ()
     sent_id = max(rounds, key=lambda round_: round_.number).revision_id if rounds else None
@@ -351,9 +359,7 @@ def _list_doubts(act: Actor, letter_review: service.Review) -> list[AnnexDoubt]:
     )
 
 
-def _submit(
-    act: Actor, form: ReviewForm, letter_review: service.Review, rule: dict[str, Any]
-) -> ResponseReturnValue:
+def _submit(act: Actor, form: ReviewForm, letter_review: Review, rule: dict[str, Any]) -> ResponseReturnValue:
     if not letter_review.lines and not form.sign_on.data:
         raise ValidationError([FieldError("", msg("Add at least one signer."))])
     if "send" in request.form and not form.accept_moved_annexes.data and _list_doubts(act, letter_review):
@@ -411,18 +417,18 @@ def _submit(
 
 
 def _render_review(
-    act: Actor, form: ReviewForm, letter_review: service.Review, editor: RuleEditorState
+    act: Actor, form: ReviewForm, letter_review: Review, editor: RuleEditorState
 ) -> ResponseReturnValue:
     stale = refresh_digest_fields(
         form, {"seen": letter_review.digest}, {"seen": service.STALE_REVIEW_MESSAGE}
     )
     form.bind_to("send letter", letter_review.digest)
     problems: tuple[FieldError, ...] = merge_form_errors(stale, editor.problems)
-    terms = form.entered_terms if editor.complete else signoffs.RoundTerms(act.at + DEFAULT_ROUND_DURATION)
+    terms = form.entered_terms if editor.complete else RoundTerms(act.at + DEFAULT_ROUND_DURATION)
     seal, rule_text = get_hooks().describe_seal(act.at), None
     try:
         checks = db.read(
-            service.check_review,
+            check_review,
             act,
             review=letter_review,
             rule=editor.rule or "1",
@@ -470,9 +476,7 @@ def _render_review(
     return page, Conflict.status if stale else editor.status if failed else 200
 
 
-def _preview_emails(
-    act: Actor, form: ReviewForm, letter_review: service.Review
-) -> dict[str, tuple[str, str]]:
+def _preview_emails(act: Actor, form: ReviewForm, letter_review: Review) -> dict[str, tuple[str, str]]:
     if "preview_email" not in request.form:
         return {}
     return preview_requests(
@@ -485,7 +489,7 @@ def _preview_emails(
     )
 
 
-def _describe_letter(act: Actor, letter_review: service.Review) -> dict[str, Any]:
+def _describe_letter(act: Actor, letter_review: Review) -> dict[str, Any]:
     """Return the template's values for the letter's text, recipients and layout."""
     latest = letter_review.is_changed and letter_review.letter.latest
     annex_doubts = _list_doubts(act, letter_review)
@@ -520,7 +524,7 @@ def _describe_letter(act: Actor, letter_review: service.Review) -> dict[str, Any
     }
 
 
-def _describe_signers(act: Actor, letter_review: service.Review) -> dict[str, Any]:
+def _describe_signers(act: Actor, letter_review: Review) -> dict[str, Any]:
     """Return the template's values for the people who will be asked or copied."""
     member_ids = set(db.read(list_member_ids, act, language=act.language))
     letter = letter_review.letter
@@ -548,9 +552,9 @@ def _describe_signers(act: Actor, letter_review: service.Review) -> dict[str, An
 def preview(letter_id: str) -> ResponseReturnValue:
     """Download the unsent letter as a draft PDF with the default threshold, or show one ``page`` of it."""
     act = current_actor()
-    signers = db.read(service.list_signers, act, letter_id=letter_id)
+    signers = db.read(list_signers, act, letter_id=letter_id)
     render = partial(
-        service.render_preview,
+        render_preview,
         act,
         letter_id=letter_id,
         signers=signers,
@@ -560,7 +564,7 @@ def preview(letter_id: str) -> ResponseReturnValue:
     )
     try:
         if "page" in request.args:
-            digest = db.read(service.build_review, act, letter_id=letter_id, signers=signers).digest
+            digest = db.read(build_review, act, letter_id=letter_id, signers=signers).digest
             # A draft states the minute in which it was made.
             return send_page_picture(f"{letter_id} {digest} {act.at:%F %R}", render)
         return make_download_response(render(), "draft.pdf", "application/pdf")

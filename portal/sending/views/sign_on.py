@@ -20,7 +20,7 @@ from portal import db
 from portal.core.errors import FieldError, NotFound, PortalError, StaleDataError
 from portal.drafting.views.letters import send_image
 from portal.identity.views.security import hide_url_from_referrer
-from portal.members.service import MAX_LOGO_BYTES
+from portal.members.registry.logos import MAX_LOGO_BYTES
 from portal.sending.sign_on import requests
 from portal.sending.views.base import bp
 from portal.signoffs.forms.answers import restrict_consent_choices

@@ -19,7 +19,14 @@ from portal.identity.people.email_addresses import address_key
 from portal.letters import supplements
 from portal.members.people.appointments import map_former_signers
 from portal.sending import service
-from portal.sending.drafts import list_emptied_signers, list_late_signers, list_typed_signers
+from portal.sending.drafts import (
+    list_emptied_signers,
+    list_late_signers,
+    list_signers,
+    list_typed_signers,
+    save_signers,
+    suggest_signers,
+)
 from portal.sending.matching import inspect_signers
 from portal.sending.review import is_roll_fixed
 from portal.sending.signer_table import CheckedRow, Row, SignerTable
@@ -81,7 +88,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
     elif letter.supplements:
         table.add(db.read(list_late_signers, act, letter=letter))
     else:
-        stored = db.read(service.list_signers, act, letter_id=letter_id)
+        stored = db.read(list_signers, act, letter_id=letter_id)
         if not stored and "all_members" in request.args:
             stored = tuple(suggestions)
         offered = [] if stored else db.read(list_typed_signers, act, letter=letter)
@@ -262,7 +269,7 @@ def _list_detail_columns(rows: Sequence[CheckedRow]) -> list[TableField]:
 def _list_suggestions(act: Actor, letter: drafting.LetterView) -> list[Signer]:
     """Return the signers of the members that have not signed the letter."""
     signed_ids = set(letter.supplements.signed if letter.supplements else ())
-    suggestions = db.read(service.suggest_signers, act, letter_id=letter.id)
+    suggestions = db.read(suggest_signers, act, letter_id=letter.id)
     return [signer for signer in suggestions if signer.member_id not in signed_ids]
 
 
@@ -310,4 +317,4 @@ def _save_signers(act: Actor, letter: drafting.LetterView, entered: Sequence[Sig
     needs_signers = not entered and "sign_on" not in request.form
     if needs_signers and not roll.member_ids - roll.unticked:
         raise ValidationError([FieldError("lines", msg("Add at least one signer."))])
-    return db.run(service.save_signers, act, letter_id=letter.id, signers=entered, unticked=roll.unticked)
+    return db.run(save_signers, act, letter_id=letter.id, signers=entered, unticked=roll.unticked)

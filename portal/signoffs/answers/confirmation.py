@@ -53,7 +53,7 @@ from portal.signoffs.requests.grants import declare_authority, is_outdated_sugge
 from portal.signoffs.rounds.frame import has_schedule
 from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.signed_works.earlier_lists import EarlierList, find_earlier_list
-from portal.works import service as works
+from portal.works.submissions.latest import get_latest_submission
 
 UNSEEN: Final = "unseen"
 ANSWER_CHANGED_MESSAGE: Final = msg(
@@ -182,7 +182,7 @@ def find_list_to_offer(session: Session, act: Actor, view: RoundView, member_id:
     if (
         act.is_supporter
         or not has_schedule(view.frame)
-        or works.get_latest_submission(session, view.campaign_id, member_id) is not None
+        or get_latest_submission(session, view.campaign_id, member_id) is not None
         or "listing" in (get_earlier_consents(session, view, member_id) or {})
     ):
         return None

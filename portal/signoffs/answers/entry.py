@@ -24,10 +24,12 @@ from portal.core.permissions import Permission
 from portal.document.document import check_text
 from portal.lib.pdf.text.font_fallback import find_unprintable_char
 from portal.lib.pdf.text.sequences import remove_joiners
-from portal.members import service as members
+from portal.members.dto import get_country_language
 from portal.members.invitations.service import get_invitee_name_error
 from portal.members.names import get_letter_names
 from portal.members.registry.printing import check_printable
+from portal.members.registry.service import load_member
+from portal.members.seats.service import list_active_seats
 from portal.signoffs.answers.history import get_last_english_title, get_last_latin_name
 from portal.signoffs.consents import Consents, Naming
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
@@ -99,7 +101,7 @@ def build_entry(
 ) -> PrintedEntry:
     """Return the entry that would be printed if *signer* signed now. The caller must check access."""
     has_logos = get_signatory_style(frame) == "logos"
-    logo = members.load_member(session, member_id).logo if has_logos else None
+    logo = load_member(session, member_id).logo if has_logos else None
     return _build_entry(frame, member_id, signer, title, logo)
 
 
@@ -138,7 +140,7 @@ def build_own_entry(session: Session, act: Actor, *, frame: Mapping[str, Any]) -
     """Return the entry that would be printed if the actor, a user of a member, signed now."""
     member_id, title = act.member_id or "", {}
     if _prints_signer(frame, member_id) and act.grant is None:
-        seats = members.list_active_seats(session, member_id)
+        seats = list_active_seats(session, member_id)
         title = next((dict(seat.title) for seat in seats if seat.person_id == act.person_id), {})
     is_known = act.may(Permission.signoff_place) and not (act.grant and act.grant.needs_name)
     signer = act.person_name if is_known else ""
@@ -313,7 +315,7 @@ def describe_signer(signoff: SignoffView, frame: Mapping[str, Any], zone: str) -
 
 def describe_names(line: RollLine) -> dict[str, Any]:
     """Return the keys of a record's signatory that `get_letter_names` reads."""
-    legal = {"legal_name": line.legal_name, "legal_language": members.get_country_language(line.country)}
+    legal = {"legal_name": line.legal_name, "legal_language": get_country_language(line.country)}
     return {"names": dict(line.names), "language": line.language, **(legal if line.legal_name else {})}
 
 

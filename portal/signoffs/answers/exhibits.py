@@ -10,6 +10,7 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import get_participant
 from portal.campaigns.sharing import is_withheld
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
@@ -48,10 +49,7 @@ def has_confirmed_identity(session: Session, act: Actor, campaign_id: str) -> bo
 def _has_left(session: Session, act: Actor, campaign_id: str) -> bool:
     """Return True if the reader's company has left the association, or has no part in the case any more."""
     with suppress(NotFound):
-        return (
-            act.has_left
-            or campaigns.get_participant(session, campaign_id, act.member_id or "").state == "left"
-        )
+        return act.has_left or get_participant(session, campaign_id, act.member_id or "").state == "left"
     return not act.is_staff
 
 

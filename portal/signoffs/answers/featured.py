@@ -11,10 +11,11 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.document.document import Document
-from portal.members import service as members
+from portal.members.registry.service import member_names
 from portal.signoffs.preconditions import get_current_submission
 from portal.signoffs.rounds import coalition
-from portal.works import service as works
+from portal.works.fields.work import WorkListing
+from portal.works.submissions.service import load_submission_rows
 
 
 @dataclass(frozen=True)
@@ -39,7 +40,7 @@ def find_featured_sentence(
     submission = get_current_submission(session, campaign_id, member_id)
     listed = load_listable_works(session, member_id, submission.id) if flagship["works"] else []
     missing = coalition.list_missing_works(flagship, listed)
-    backer = coalition.Backer(member_id, members.member_names(session, [member_id])[member_id], "")
+    backer = coalition.Backer(member_id, member_names(session, [member_id])[member_id], "")
     sentence = coalition.compute_coalition(
         frame["coalition"], None, [backer], [*listed, *missing], {}, wording=coalition.WORDING, distinct=True
     )
@@ -68,6 +69,6 @@ def load_listable_works(
             row.title,
             {code: title for code, title in (("ja", row.title_ja), ("en", row.title_en)) if title},
         )
-        for row in (works.load_submission_rows(session, submission_id) if submission_id else ())
-        if row.consent != works.WorkListing.withheld
+        for row in (load_submission_rows(session, submission_id) if submission_id else ())
+        if row.consent != WorkListing.withheld
     ]

@@ -12,7 +12,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import NotFound
-from portal.members import service as members
+from portal.members.member_merge import list_represented_ids
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import RollEntry, Round
@@ -25,7 +25,7 @@ def iter_own_entries(session: Session, act: Actor, round_id: str) -> Iterator[Ro
     """Yield the actor's roll entry, if any, then those of merged entries. These are queried on demand."""
     if (own_entry := db.get_row(session, RollEntry, round_id, act.member_id or "")) is not None:
         yield own_entry
-    for member_id in members.list_represented_ids(session, act)[1:]:
+    for member_id in list_represented_ids(session, act)[1:]:
         if (merged := db.get_row(session, RollEntry, round_id, member_id)) is not None:
             yield merged
 

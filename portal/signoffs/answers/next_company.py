@@ -11,8 +11,8 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor, get_code_request_id, is_mailbox_session
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.sessions import load_session
+from portal.members.seats.service import list_person_seats
 from portal.signoffs import service as signoffs
 from portal.signoffs.dto import RoundView
 from portal.signoffs.requests import mailbox
@@ -53,7 +53,7 @@ def _list_companies(
     session: Session, act: Actor, token: str, round_: RoundView
 ) -> Iterator[tuple[Actor, _WaitingCompany]]:
     """Yield the session's requests in the order in which they were sent, then an account's seats."""
-    user = identity.load_session(session, token, act.at, touch=False)
+    user = load_session(session, token, act.at, touch=False)
     if user is None:
         return
     roles = mailbox.find_roles(session, act, user, campaign_id=round_.campaign_id, letter_id=round_.letter_id)
@@ -61,9 +61,7 @@ def _list_companies(
         if role.grant.round_id == round_.id and not role.grant.has_left:
             company = _WaitingCompany(role.member_id, role.member_names, role.grant.request_id, None)
             yield mailbox.act_as(act, role), company
-    for seat in (
-        () if is_mailbox_session(user.factors) else members.list_person_seats(session, user.person_id)
-    ):
+    for seat in () if is_mailbox_session(user.factors) else list_person_seats(session, user.person_id):
         if seat.member_id and seat.member_names and not seat.has_left:
             signer = replace(act, member_id=seat.member_id, roles=seat.roles, grant=None)
             yield signer, _WaitingCompany(seat.member_id, seat.member_names, None, seat.id)

@@ -9,7 +9,10 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.campaigns import participation
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import ensure_joined
+from portal.campaigns.works_setting import NO_WORKS_MESSAGE
 from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, NotFound
@@ -21,7 +24,7 @@ from portal.drafting.sent_drafts import map_last_drafts
 from portal.drafting.visibility import Audience
 from portal.evidence.service import load_exhibits
 from portal.identity.login.emailed_codes import CODE_LIFETIME
-from portal.members import service as members
+from portal.members.registry.service import get_association
 from portal.signoffs import emails, tally
 from portal.signoffs.answers.exhibits import ListedExhibit, as_link_reader, list_letter_exhibits
 from portal.signoffs.answers.history import find_last_approved_revision
@@ -35,15 +38,19 @@ from portal.signoffs.models import RollEntry, Round, RoundState
 from portal.signoffs.preconditions import lock_roll_entry, require_open
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.case import get_case_stages
-from portal.signoffs.requests.service import LinkView, SignatureRequestView
+from portal.signoffs.requests.dto import LinkView, SignatureRequestView
 from portal.signoffs.requests.stage import Stage, build_round_stage, get_stage
 from portal.signoffs.rounds.frame import build_frame
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
 from portal.signoffs.signed_works import confirmation
 from portal.signoffs.signed_works.listing_limits import find_reuse_limit
-from portal.works import service as works
 from portal.works import tasks as works_tasks
-from portal.works.lists.service import reopen_list
+from portal.works.dto import ListView, SubmissionView
+from portal.works.fields.work import WorkListing
+from portal.works.lists.service import get_works_list, reopen_list
+from portal.works.lists.uploads import confirm_upload
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.service import submit_list
 
 
 @dataclass(frozen=True)
@@ -115,7 +122,7 @@ def join_letter(session: Session, act: Actor, *, letter_id: str) -> Stage:
         return build_round_stage(take_part(session, act, round_id=stage.round.id))
     if not stage.takes_comments:
         raise Conflict(stage.closed_message)
-    campaigns.ensure_joined(session, act, stage.campaign_id, act.member_id or "")
+    ensure_joined(session, act, stage.campaign_id, act.member_id or "")
     return stage
 
 
@@ -131,7 +138,7 @@ def take_part(session: Session, act: Actor, *, round_id: str) -> RoundView:
     require_open(view, act)
     if act.is_supporter or act.has_left:
         raise NotFound
-    campaigns.ensure_joined(session, act, view.campaign_id, line.member_id)
+    ensure_joined(session, act, view.campaign_id, line.member_id)
     return view
 
 
@@ -142,7 +149,7 @@ def reopen_own_list(session: Session, act: Actor, *, letter_id: str, stays_submi
     """
     stage = join_letter(session, act, letter_id=letter_id)
     if not stage.collects_works:
-        raise Conflict(campaigns.NO_WORKS_MESSAGE)
+        raise Conflict(NO_WORKS_MESSAGE)
     reopen_list(
         session,
         act,
@@ -164,26 +171,24 @@ def adopt_upload(
     require_permission(act, Permission.works_submit, member_id=act.member_id)
     stage = reopen_own_list(session, act, letter_id=letter_id)
     campaign_id, member_id = stage.campaign_id, act.member_id or ""
-    previous = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
+    previous = get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
     consent = get_default_listing(session, previous)
     task_id = works_tasks.enqueue_confirm_upload(
         session, act, campaign_id=campaign_id, member_id=member_id, shown=shown, add=add, consent=consent
     )
     if task_id is None:
-        works.confirm_upload(session, act, campaign_id=campaign_id, member_id=member_id, shown=shown, add=add)
+        confirm_upload(session, act, campaign_id=campaign_id, member_id=member_id, shown=shown, add=add)
     has_errors = (previous.upload and previous.upload.left_out) or (add and previous.to_mend)
     if has_errors and stage.round is not None:
         _notify_if_signed(session, act, stage.round, member_id, shown)
     if has_errors or task_id is not None:
         return AdoptedUpload(campaign_id, task_id)
-    submission = works.submit_list(
-        session, act, campaign_id=campaign_id, member_id=member_id, consent=consent
-    )
+    submission = submit_list(session, act, campaign_id=campaign_id, member_id=member_id, consent=consent)
     confirmation.report_unsigned_list(session, act, campaign_id=campaign_id, member_id=member_id)
     return AdoptedUpload(campaign_id, submitted=True, digest=submission.digest)
 
 
-def get_default_listing(session: Session, saved: works.ListView) -> works.WorkListing:
+def get_default_listing(session: Session, saved: ListView) -> WorkListing:
     """Return the listing with which to submit a list when the member is not asked for one.
 
     A first list has no limit of its own, so that the signer's listing choice decides. A draft that was
@@ -191,10 +196,9 @@ def get_default_listing(session: Session, saved: works.ListView) -> works.WorkLi
     """
     is_limited = saved.submission or (
         saved.version
-        and find_reuse_limit(session, saved.member_id, saved.campaign_id)
-        not in {None, works.WorkListing.public}
+        and find_reuse_limit(session, saved.member_id, saved.campaign_id) not in {None, WorkListing.public}
     )
-    return saved.consent if is_limited else works.WorkListing.public
+    return saved.consent if is_limited else WorkListing.public
 
 
 def _notify_if_signed(session: Session, act: Actor, view: RoundView, member_id: str, upload_id: str) -> None:
@@ -235,7 +239,7 @@ class DraftPage:
     is_numbered: bool
     is_open: bool
     has_joined: bool = False
-    submission: works.SubmissionView | None = None
+    submission: SubmissionView | None = None
     has_related: bool = False
     is_dropped: bool = False
     since: UnseenChanges | None = None
@@ -252,7 +256,7 @@ def get_link_page(session: Session, act: Actor, *, link: LinkView) -> DraftPage:
 def get_own_page(session: Session, act: Actor, *, letter_id: str) -> DraftPage:
     """Return the page for a user who has entered a code or signed in."""
     stage, member_id = get_own_stage(session, act, letter_id=letter_id), act.member_id or ""
-    submission = works.get_latest_submission(session, stage.campaign_id, member_id)
+    submission = get_latest_submission(session, stage.campaign_id, member_id)
     request = (
         requests.get_granted_request(session, act)
         if act.grant
@@ -264,7 +268,7 @@ def get_own_page(session: Session, act: Actor, *, letter_id: str) -> DraftPage:
         since=get_unseen_changes(
             session, act, stage, member_id, find_last_approved_revision(session, letter_id, member_id)
         ),
-        has_joined=campaigns.has_joined(session, stage.campaign_id, member_id) and not is_dropped,
+        has_joined=participation.has_joined(session, stage.campaign_id, member_id) and not is_dropped,
         is_dropped=is_dropped,
         submission=submission if submission and submission.state != "returned" else None,
     )
@@ -278,7 +282,7 @@ def _build_draft_page(
         stage=stage,
         revision=drafting.load_revision(session, stage.revision_id),
         request=request,
-        sender=members.get_association(session).names,
+        sender=get_association(session).names,
         recipients=emails.list_recipients(
             stage.round.frame["addressee"] if stage.round else campaign.addressee
         ),

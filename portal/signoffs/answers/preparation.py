@@ -22,8 +22,8 @@ from portal.core.errors import Conflict, Forbidden
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import get_people
+from portal.members.registry.service import find_association
 from portal.signoffs import emails
 from portal.signoffs.answers.entry import parse_printed_person
 from portal.signoffs.consents import Consents
@@ -165,7 +165,7 @@ def _query_prepared(round_id: str, member_id: str) -> sa.Select[PreparedAnswer]:
 
 
 def _to_prepared_view(session: Session, row: PreparedAnswer) -> PreparedAnswerView:
-    name = identity.get_people(session, [row.person_id])[row.person_id].name
+    name = get_people(session, [row.person_id])[row.person_id].name
     return PreparedAnswerView(row.id, row.person_id, name, row.content, row.shown, row.at)
 
 
@@ -174,7 +174,7 @@ def requires_two_people(session: Session, act: Actor) -> bool:
 
     A supporter is exempt, because it has only one person.
     """
-    association = members.find_association(session, act)
+    association = find_association(session, act)
     return association is not None and bool(association.settings.get("two_people")) and not act.is_supporter
 
 

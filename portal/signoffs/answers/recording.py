@@ -13,7 +13,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import ensure_joined
 from portal.campaigns.sharing import enqueue_mention_report
 from portal.core.actor import Actor
 from portal.core.digest import digest_of
@@ -123,7 +123,7 @@ def record_signoff(session: Session, act: Actor, new: NewSignoff) -> ReceiptView
     elif (
         new.decision is not Decision.withdraw or not act.is_staff
     ):  # Also possible after the member has left.
-        campaigns.ensure_joined(session, act, new.round.campaign_id, member_id)
+        ensure_joined(session, act, new.round.campaign_id, member_id)
     signed, current = company_names.load_names(session, new.round.id, to_roll_line(new.line))
     new = replace(new, line=current if _accepts_name(new, current) else signed)
     last = db.first_or_none(_query_last_sequence(session, new.round.id, member_id))

@@ -13,8 +13,8 @@ from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
+from portal.members.registry.service import get_association
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round, RoundState
@@ -43,7 +43,7 @@ def resume_open_rounds(session: Session, act: Actor, *, backup_at: datetime) -> 
     asked: set[tuple[str, str]] = set()
     for row in rows:
         if row.deadline < act.at + CHECKING_PERIOD:
-            language = members.get_association(session).language
+            language = get_association(session).language
             reason = msg("The system was restored from a backup.").render(language)
             store_extension(session, act, row, act.at + CHECKING_PERIOD, reason)
         roll = session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == row.id)).all()

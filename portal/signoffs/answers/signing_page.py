@@ -15,9 +15,9 @@ from portal.core.i18n.messages import LazyMessage, get_localized_text
 from portal.core.permissions import POLICY, Permission, Role
 from portal.document.document import Document
 from portal.drafting import service as drafting
-from portal.members import service as members
 from portal.members.names import OrderRule, describe_list_position, is_sortable
 from portal.members.registry.membership import is_former_member
+from portal.members.seats.service import list_active_seats
 from portal.signoffs import service
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
 from portal.signoffs.answers.company_names import digest_name, find_name_to_confirm, format_name
@@ -69,7 +69,10 @@ from portal.signoffs.rounds.signed_names import get_current_line
 from portal.signoffs.signed_works.list_summary import find_waiting_list
 from portal.signoffs.signed_works.listing_limits import count_listed_works
 from portal.signoffs.signed_works.marks import list_marked_titles
-from portal.works import service as works
+from portal.works.dto import ListView, SubmissionView
+from portal.works.fields.work import LISTING_LABELS, WorkListing
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.service import count_works_by_consent
 
 
 @dataclass(frozen=True)
@@ -83,7 +86,7 @@ class CompanyData:
     """
 
     ballot: service.MemberBallot
-    submission: works.SubmissionView | None
+    submission: SubmissionView | None
     listed: tuple[tuple[LazyMessage, int], ...]
     context: SignoffPageContext
     position: LazyMessage | None
@@ -93,7 +96,7 @@ class CompanyData:
     has_submitted: bool = False
     """Whether the company has a submission in the case, even a returned one."""
     printed_person: Mapping[str, str] | None = None
-    counts: Mapping[works.WorkListing, int] = field(default_factory=dict)
+    counts: Mapping[WorkListing, int] = field(default_factory=dict)
     """The number of submitted works by their own consent."""
     job_title: str = ""
     english_title: str = ""
@@ -102,7 +105,7 @@ class CompanyData:
     given_name: str = ""
     """The name to offer if the request named nobody."""
     featured: FeaturedSentence | None = None
-    waiting_list: works.ListView | None = None
+    waiting_list: ListView | None = None
 
 
 @dataclass(frozen=True)
@@ -280,7 +283,7 @@ def _load_company_data(
 ) -> tuple[CompanyData, DisplayedDigests]:
     """Return the company's own part of the page, and the digests that its answer would be bound to."""
     view, is_open = ballot.round, ballot.round.accepts_answers(act.at)
-    submission = works.get_latest_submission(session, view.campaign_id, line.member_id)
+    submission = get_latest_submission(session, view.campaign_id, line.member_id)
     has_submitted = submission is not None
     if submission is not None and submission.state == "returned":
         submission = None
@@ -289,7 +292,7 @@ def _load_company_data(
     context = build_signoff_page_context(
         session, act, view=view, member_id=line.member_id, shown=digests, signed=approved_id
     )
-    counts = works.count_works_by_consent(session, submission.id) if submission else {}
+    counts = count_works_by_consent(session, submission.id) if submission else {}
     listed = count_listed_works(counts, {}, view.frame["addressee"])
     order = view.frame["order"]
     if view.frame.get("layout", 0) >= 15 and "ja" not in document.languages:
@@ -306,7 +309,7 @@ def _load_company_data(
         submission=submission,
         has_submitted=has_submitted,
         waiting_list=find_waiting_list(session, act, view),
-        listed=tuple((works.LISTING_LABELS[listing], number) for listing, number in listed.items()),
+        listed=tuple((LISTING_LABELS[listing], number) for listing, number in listed.items()),
         counts=counts,
         context=context,
         position=describe_list_position(line, order) if is_sortable(line, order) else None,
@@ -329,7 +332,7 @@ def _suggest_titles(
     session: Session, act: Actor, view: RoundView, member_id: str, request: SignatureRequestView | None
 ) -> tuple[str, str]:
     """Return the reader's job title and any translation: the last that they entered, or one on record."""
-    seats = members.list_active_seats(session, member_id)
+    seats = list_active_seats(session, member_id)
     account = next((dict(seat.title) for seat in seats if seat.person_id == act.person_id), {})
     requested = request.title if request and (act.grant or request.name == act.person_name) else ""
     title = (
@@ -468,7 +471,7 @@ def build_signoff_page_context(
 
 
 def _list_colleagues(session: Session, act: Actor, member_id: str) -> Colleagues:
-    seats = members.list_active_seats(session, member_id)
+    seats = list_active_seats(session, member_id)
     others = [seat for seat in seats if seat.person_id != act.person_id]
     own_roles = {role for seat in seats if seat.person_id == act.person_id for role in seat.roles}
     return Colleagues(

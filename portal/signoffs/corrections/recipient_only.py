@@ -22,8 +22,8 @@ from portal.signoffs.corrections.amendment_rules import has_recipient_changed_si
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import Signoff
 from portal.signoffs.signed_works.snapshots import get_restrictions
+from portal.works.fields.work import WorkListing
 from portal.works.lists.totals import filter_submissions
-from portal.works.service import WorkListing
 
 _LAPSED: Final = "signoffs:signature:lapsed"
 

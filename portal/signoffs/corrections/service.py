@@ -26,11 +26,12 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import POLICY, Permission
 from portal.document import redline
+from portal.document.diff import DiffKind, DiffPiece, rebuild_new_text, rebuild_old_text
 from portal.document.document import Document, document_from_json
 from portal.drafting import corrections as draft_corrections
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
-from portal.identity import service as identity
+from portal.identity.people.service import get_people
 from portal.signoffs import emails, tally
 from portal.signoffs.corrections import recipients
 from portal.signoffs.corrections.amendment_rules import AmendmentView, AnswerValidity, RecipientChange
@@ -419,17 +420,17 @@ def _quote_changes(lines: Mapping[str, Sequence[redline.RedlineRow]]) -> list[tu
     quotes = []
     for row in (row for rows in lines.values() for row in rows):
         pieces = [_mark(_shorten(piece)) for piece in row.pieces]
-        quotes.append((redline.rebuild_old_text(pieces), redline.rebuild_new_text(pieces)))
+        quotes.append((rebuild_old_text(pieces), rebuild_new_text(pieces)))
     return [(before, after) for before, after in quotes if before != after]
 
 
-def _mark(piece: redline.DiffPiece) -> redline.DiffPiece:
+def _mark(piece: DiffPiece) -> DiffPiece:
     """Bracket a changed piece, which works in plain-text email too."""
-    return piece if piece.change is redline.DiffKind.same else replace(piece, text=f"[{piece.text}]")
+    return piece if piece.change is DiffKind.same else replace(piece, text=f"[{piece.text}]")
 
 
-def _shorten(piece: redline.DiffPiece) -> redline.DiffPiece:
-    if piece.change is not redline.DiffKind.same or len(piece.text) <= 3 * _QUOTED_CONTEXT:
+def _shorten(piece: DiffPiece) -> DiffPiece:
+    if piece.change is not DiffKind.same or len(piece.text) <= 3 * _QUOTED_CONTEXT:
         return piece
     start, end = piece.text[:_QUOTED_CONTEXT], piece.text[-_QUOTED_CONTEXT:]
     return replace(piece, text=f"{start.rsplit(' ', 1)[0]} … {end.split(' ', 1)[-1]}")
@@ -483,7 +484,7 @@ def _to_correction_view(session: Session, row: Correction) -> CorrectionView:
         row.reason,
         row.proposed_at,
         row.proposed_by,
-        identity.get_people(session, [row.proposed_by])[row.proposed_by].name,
+        get_people(session, [row.proposed_by])[row.proposed_by].name,
         *compare_letters(session, view, row.base_id, document, row.addressee),
     )
 

@@ -22,7 +22,7 @@ from portal.core.state_machine import transition
 from portal.drafting import service as drafting
 from portal.lib.pdf.text.characters import escape_for_message
 from portal.lib.pdf.text.font_fallback import describe_unprintable_char
-from portal.members import service as members
+from portal.members.seats.service import list_active_seats
 from portal.signoffs import emails, tally
 from portal.signoffs.countersigning.officer_names import PrintedOfficer, translate_officer
 from portal.signoffs.countersigning.signatures import Signature, find_own_signature
@@ -276,7 +276,7 @@ def _get_printed_name_and_title(
     seat = next(
         (
             candidate
-            for candidate in members.list_active_seats(session, None, Role.officer)
+            for candidate in list_active_seats(session, None, Role.officer)
             if candidate.person_id == act.person_id
         ),
         None,

@@ -27,7 +27,7 @@ from portal.lib.company_names import get_base_key
 from portal.lib.mentions import Term, TermIndex
 from portal.lib.title_keys import fold, list_short_titles
 from portal.members.aliases import map_aliases
-from portal.members.service import member_names
+from portal.members.registry.service import member_names
 from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import narrow_signatures
 from portal.signoffs.consents import Listing, Naming
@@ -42,11 +42,14 @@ from portal.signoffs.disclosure.passages import (
 from portal.signoffs.disclosure.promises import EXHIBITS_NOTICE, list_promised_ids, uses_frozen_search
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry
-from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum, list_named_members
+from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum
+from portal.signoffs.quorum.rules import list_named_members
 from portal.signoffs.rounds.frame import list_enclosed_exhibits
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.signed_works.snapshots import build_round_schedule, get_signed_submissions
-from portal.works import service as works
+from portal.works.fields.work import WorkListing
+from portal.works.submissions.service import load_submitted_titles
+from portal.works.submissions.title_index import load_candidate_titles
 
 MAX_PASSAGES: Final = 5
 """How many passages of each kind a member is shown."""
@@ -114,7 +117,7 @@ def get_mention_notice(
         search_with(collector := PrefixCollector())
         return collector.prefixes
 
-    titles = works.load_candidate_titles(session, submission_id, list_prefixes) if submission_id else []
+    titles = load_candidate_titles(session, submission_id, list_prefixes) if submission_id else []
     titles += _list_own_offered_titles(session, view, line.member_id) if with_offers else ()
     names = [*_list_names(line), *map_aliases(session).get(line.member_id, ())]
 
@@ -292,8 +295,7 @@ def _split_titles(
     return withheld, [
         title
         for row in build_round_schedule(session, view.id, view.campaign_id, signed)
-        if row.consent is works.WorkListing.public
-        and all(_lists_publicly(approvals[key]) for key in row.owners)
+        if row.consent is WorkListing.public and all(_lists_publicly(approvals[key]) for key in row.owners)
         for title in (row.title, *row.titles.values())
     ]
 
@@ -380,7 +382,7 @@ def _find_mentioned_titles(
     missing: dict[str, list[tuple[str, bool]]] = {
         key: [] for key in submission_ids if key and key not in cache
     }
-    if rows := works.load_submitted_titles(session, list(missing)):
+    if rows := load_submitted_titles(session, list(missing)):
         mentions = _search_text(session, view, Matcher(titles=(title for _id, title, _consent in rows)))
         keys = {
             fold(form) for mention in mentions for form in (mention.term, *list_short_titles(mention.term))

@@ -21,7 +21,7 @@ from wtforms.validators import InputRequired, Length, Optional, ValidationError
 
 from portal.core.permissions import Permission
 from portal.members.forms.authority import read_evidence_uploads
-from portal.members.service import EvidenceUpload
+from portal.members.seats.authority import EvidenceUpload
 from portal.signoffs.forms.printed_person import PrintedPersonFields
 from portal.signoffs.models import APPROVALS, Decision
 from portal.signoffs.offline.validation import MAX_NAME, PASTED_FILENAME, Channel, OfflineAnswerSource

@@ -19,10 +19,9 @@ from portal.core.parsing import parse_json
 from portal.signoffs.dto import RollLine
 from portal.signoffs.models import Visibility
 from portal.signoffs.quorum import builder
-from portal.signoffs.quorum.evaluation import parse_rule
-from portal.signoffs.quorum.rules import RULE_PRESETS
+from portal.signoffs.quorum.rules import RULE_PRESETS, parse_rule
 from portal.signoffs.rounds.frame import has_schedule
-from portal.signoffs.service import RoundTerms
+from portal.signoffs.rounds.terms import RoundTerms
 from portal.web.context import current_language
 from portal.web.forms import Form, validate_year
 from portal.web.jinja.filters import get_user_timezone

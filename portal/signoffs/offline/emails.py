@@ -13,7 +13,8 @@ from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
 from portal.drafting.service import load_revision
-from portal.members import service as members
+from portal.members.dto import SeatView
+from portal.members.seats.service import list_active_seats, list_staff_to_notify
 from portal.notifications import outbox
 from portal.signoffs.answers.featured import find_featured_sentence
 from portal.signoffs.consents import Naming
@@ -27,7 +28,7 @@ from portal.signoffs.signed_works.list_summary import find_signable_list, summar
 
 def request_offline_confirmation(session: Session, act: Actor, *, round_: RoundView, heard_id: str) -> None:
     """Ask the other case managers, or else the administrators, to confirm an offline answer."""
-    for seat in members.list_staff_to_notify(session, Role.case_manager, without=act.person_id):
+    for seat in list_staff_to_notify(session, Role.case_manager, without=act.person_id):
         _queue_email(
             session,
             act,
@@ -42,7 +43,7 @@ def notify_offline_answer_rejected(
     session: Session, act: Actor, *, round_: RoundView, heard_id: str, to: str, reason: str
 ) -> None:
     """Notify the author of an offline answer that it was rejected, unless they rejected it themselves."""
-    for seat in members.list_active_seats(session, None):
+    for seat in list_active_seats(session, None):
         if seat.person_id == to != act.person_id:
             context = {**_build_round_context(round_), "heard_id": heard_id, "reason": reason}
             _queue_email(session, act, "signoffs/heard_returned", seat, event_id=heard_id, context=context)
@@ -102,7 +103,7 @@ def _queue_email(
     session: Session,
     act: Actor,
     template: str,
-    seat: members.SeatView,
+    seat: SeatView,
     *,
     event_id: str,
     context: Mapping[str, Any],

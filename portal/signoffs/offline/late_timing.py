@@ -9,9 +9,9 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.campaigns import service as campaigns
 from portal.campaigns.case_facts import SIGNER_REQUESTS
 from portal.campaigns.choices import list_name_removals
+from portal.campaigns.participation import list_participants
 from portal.config.settings import Settings
 from portal.core.assurance import Assurance
 from portal.core.errors import Conflict
@@ -19,7 +19,7 @@ from portal.core.i18n.dates import DateStyle, format_instant
 from portal.core.i18n.messages import STR_LANGUAGE, LazyMessage, msg
 from portal.drafting.service import load_letter
 from portal.members.member_merge import list_company_ids
-from portal.members.service import get_association
+from portal.members.registry.service import get_association
 from portal.signoffs import tally
 from portal.signoffs.corrections.amendment_rules import has_recipient_changed_since
 from portal.signoffs.corrections.models import Objection
@@ -131,7 +131,7 @@ def _explain_newer(session: Session, campaign_id: str, member_id: str, at: datet
             is_refusal = entry.state == "waiting" and not entry.content["consents"]
             if is_refusal and datetime.fromisoformat(entry.heard["at"]) >= at:
                 yield answered
-    for one in campaigns.list_participants(session, campaign_id):
+    for one in list_participants(session, campaign_id):
         if one.member_id == member_id and one.state == "declined" and (one.answered_at or at) >= at:
             yield answered
     require_no_objection(session, round_ids, member_id, at)

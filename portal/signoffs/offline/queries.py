@@ -16,7 +16,8 @@ from portal.core.digest import digest_of
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.member_merge import list_represented_ids
+from portal.members.registry.service import load_member
 from portal.members.seats.authority import EvidenceStore
 from portal.signoffs import tally
 from portal.signoffs.corrections.amendment_rules import AnswerValidity
@@ -87,7 +88,7 @@ def get_offline_answer(session: Session, act: Actor, *, heard_id: str) -> Offlin
     if row is None:
         raise NotFound
     view = to_offline_view(session, row)
-    is_own = view.member_id in members.list_represented_ids(session, act)
+    is_own = view.member_id in list_represented_ids(session, act)
     if not act.is_staff and not (is_own and view.state == "confirmed"):
         raise NotFound
     return view
@@ -120,7 +121,7 @@ def to_offline_view(session: Session, row: OfflineAnswer) -> OfflineAnswerView:
         row.id,
         row.round_id,
         row.member_id,
-        members.load_member(session, row.member_id).names,
+        load_member(session, row.member_id).names,
         row.heard,
         row.content,
         row.shown,

@@ -30,9 +30,9 @@ from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, Valida
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.members import service as members
 from portal.members.authority_rules import is_same_person_name
-from portal.members.seats.authority import EvidenceStore
+from portal.members.seats.authority import EvidenceStore, EvidenceUpload
+from portal.members.seats.service import list_active_seats
 from portal.signoffs import tally
 from portal.signoffs.answers import preparation
 from portal.signoffs.answers.company_names import digest_name
@@ -100,7 +100,7 @@ def record_offline_answer(
     heard: OfflineAnswerSource,
     decision: Decision | str,
     shown: DisplayedDigests | None,
-    uploads: Sequence[members.EvidenceUpload],
+    uploads: Sequence[EvidenceUpload],
     files: EvidenceStore,
     key: str,
     consents: Mapping[str, Any] | None = None,
@@ -247,7 +247,7 @@ def _report_with_source_errors(
     act: Actor,
     view: RoundView,
     source: OfflineAnswerSource,
-    uploads: Sequence[members.EvidenceUpload],
+    uploads: Sequence[EvidenceUpload],
 ) -> Iterator[None]:
     """Raise a single `ValidationError` with the block's problems and those of the source and evidence."""
     sent_at = late_timing.get_first_sending(session, view)
@@ -272,7 +272,7 @@ def _serialize_source(source: OfflineAnswerSource) -> dict[str, str]:
     }
 
 
-def _store_evidence_file(upload: members.EvidenceUpload, files: EvidenceStore) -> dict[str, Any]:
+def _store_evidence_file(upload: EvidenceUpload, files: EvidenceStore) -> dict[str, Any]:
     """Store an evidence file and return its metadata. The bytes are stored before any row refers to them."""
     media_type = detect_evidence_type(upload.data)
     assert media_type is not None  # Checked by validate_evidence_files.
@@ -286,7 +286,7 @@ def _store_evidence_file(upload: members.EvidenceUpload, files: EvidenceStore) -
 
 def _require_independent(session: Session, act: Actor, member_id: str, answered_by: str) -> None:
     """Raise `Forbidden` if the actor has a seat at the member or is the person who gave the answer."""
-    if any(seat.person_id == act.person_id for seat in members.list_active_seats(session, member_id)):
+    if any(seat.person_id == act.person_id for seat in list_active_seats(session, member_id)):
         raise Forbidden(
             msg("You cannot record this company’s answer because you are one of its users. Ask a colleague.")
         )

@@ -11,6 +11,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.works_setting import require_collects_works
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
@@ -20,13 +21,14 @@ from portal.signoffs.preconditions import get_current_submission, require_curren
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
 from portal.signoffs.signed_works.earlier_lists import provide_list
 from portal.signoffs.signed_works.signing_list import select_new_works
-from portal.works import service as works
+from portal.works.fields.work import WorkRow
+from portal.works.submissions.service import load_submission_rows
 
 _T = TypeVar("_T")
 
 
 def record_with_works(
-    session: Session, act: Actor, record: Callable[..., _T], rows: Sequence[works.WorkRow], /, **answer: Any
+    session: Session, act: Actor, record: Callable[..., _T], rows: Sequence[WorkRow], /, **answer: Any
 ) -> _T:
     """Add *rows* to the list that was shown, and call *record* with an *answer* that covers the new list.
 
@@ -42,10 +44,10 @@ def record_with_works(
     if session.scalar(sa.select(OfflineAnswer.id).filter_by(round_id=round_id, key=answer["key"])):
         return record(session, act, **answer)
     require_open(view, act)
-    campaigns.require_collects_works(session, campaign_id)
+    require_collects_works(session, campaign_id)
     current = get_current_submission(session, campaign_id, member_id)
     require_current(view, current, answer["shown"])
-    listed = list(works.load_submission_rows(session, current.id)) if current.id else []
+    listed = list(load_submission_rows(session, current.id)) if current.id else []
     if new := select_new_works(session, campaign_id, member_id, rows, [row.title for row in listed]):
         added = provide_list(session, act, campaign_id=campaign_id, member_id=member_id, rows=listed + new)
         answer["shown"] = replace(answer["shown"], submission=added.digest)

@@ -12,7 +12,7 @@ from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
 from portal.document.document import check_text
-from portal.members import service as members
+from portal.members.seats.authority import EvidenceUpload
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import Decision
@@ -49,7 +49,7 @@ def validate_withdrawal(
     view: RoundView,
     member_id: str,
     heard: OfflineAnswerSource,
-    uploads: Sequence[members.EvidenceUpload],
+    uploads: Sequence[EvidenceUpload],
     reason: str,
 ) -> tuple[dict[str, Any], DisplayedDigests]:
     """Return the content and digests to store. The content's ``withdraws`` is the approval's id.

@@ -33,42 +33,12 @@ from itertools import chain
 from portal.core.i18n.categories import get_category_label
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.signoffs.quorum.rules import (
-    FORMAT,
-    RULE_PRESETS,
     Json,
-    LocalizedName,
-    bind_members,
     describe_condition,
-    describe_quorum_rule,
     format_member_name,
     join_clauses,
-    list_named_members,
     parenthesize_group,
-    parse_rule,
-    parse_rule_file,
-    parse_share,
 )
-
-__all__ = [
-    "FORMAT",
-    "RULE_PRESETS",
-    "ConditionResult",
-    "Json",
-    "LocalizedName",
-    "Tally",
-    "Verdict",
-    "VoteChoice",
-    "Voter",
-    "bind_members",
-    "counts_works",
-    "describe_quorum_rule",
-    "evaluate_quorum",
-    "join_clauses",
-    "list_named_members",
-    "parse_rule",
-    "parse_rule_file",
-    "parse_share",
-]
 
 
 class VoteChoice(StrEnum):

@@ -12,8 +12,8 @@ from portal.core.assurance import Assurance
 from portal.core.errors import Forbidden
 from portal.core.i18n.messages import msg
 from portal.core.permissions import POLICY, Permission, Role
-from portal.members import service as members
 from portal.members.invitations import signers
+from portal.members.seats.service import get_active_seats_by_member
 from portal.signoffs.requests import links
 from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.requests.models import CASE_ID, IS_CURRENT, SignatureRequest
@@ -83,7 +83,7 @@ def _list_without_preparer(session: Session, rows: Sequence[SignatureRequest]) -
     if not has_two_person_rule(session):
         return ()
     member_ids = {row.member_id for row in rows}
-    seats = members.get_active_seats_by_member(session, member_ids, *POLICY[Permission.answer_prepare].roles)
+    seats = get_active_seats_by_member(session, member_ids, *POLICY[Permission.answer_prepare].roles)
     return {member_id for member_id in member_ids if not seats.get(member_id)}
 
 

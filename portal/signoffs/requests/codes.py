@@ -21,8 +21,7 @@ from portal.core.actor import SIGN_IN_PAGE, Actor, Factor, FactorKind, get_code_
 from portal.core.encryption import get_current_secret
 from portal.core.errors import FieldError, Forbidden, ValidationError
 from portal.core.i18n.messages import msg
-from portal.identity import rate_limits
-from portal.identity import service as identity
+from portal.identity import rate_limits, sessions
 from portal.identity.login.emailed_codes import (
     CODE_LIFETIME,
     MAX_LIVE_CODES,
@@ -33,6 +32,8 @@ from portal.identity.login.emailed_codes import (
     record_accepted_code,
 )
 from portal.identity.login.step_up import SIGN_IN_GRACE
+from portal.identity.people.service import create_person, find_person
+from portal.identity.sessions import SessionGrant, SessionView, load_session, rotate_session
 from portal.members.invitations.joining import join_by_code
 from portal.notifications import mailer
 from portal.signoffs.requests import case, links
@@ -120,32 +121,28 @@ def consume_code(
     return True
 
 
-def open_code_session(act: Actor, *, token: str, code: str, browser_token: str = "") -> identity.SessionGrant:
+def open_code_session(act: Actor, *, token: str, code: str, browser_token: str = "") -> SessionGrant:
     """Verify a code and open a session that is limited to the request. Runs its own transactions.
 
     An account without a password is created if the address has none. Raises `ValidationError` for a wrong,
     used or expired code, and the errors of `send_code`. For *browser_token*, see `consume_code`.
     """
 
-    def open_session(session: Session, act: Actor, row: SignatureRequest) -> identity.SessionGrant:
+    def open_session(session: Session, act: Actor, row: SignatureRequest) -> SessionGrant:
         return _open_session(session, act, row, _build_factor(act, row))
 
     request_id = db.read(links.find_unexpired_request_id, act, token)
     return _use_code(act, request_id, code, open_session, browser_token)
 
 
-def _open_session(
-    session: Session, act: Actor, row: SignatureRequest, factor: Factor
-) -> identity.SessionGrant:
-    person = identity.find_person(session, row.email) or identity.create_person(
+def _open_session(session: Session, act: Actor, row: SignatureRequest, factor: Factor) -> SessionGrant:
+    person = find_person(session, row.email) or create_person(
         session, act, email=row.email, name=row.name or row.email.partition("@")[0], language=act.language
     )
-    return identity.open_session(session, act, person_id=person.id, factors=[factor])
+    return sessions.open_session(session, act, person_id=person.id, factors=[factor])
 
 
-def reuse_code(
-    session: Session, act: Actor, *, token: str, session_tokens: Sequence[str]
-) -> identity.SessionGrant:
+def reuse_code(session: Session, act: Actor, *, token: str, session_tokens: Sequence[str]) -> SessionGrant:
     """Open a session for the link on the strength of the code that `find_recent_code` finds.
 
     Its factor keeps that code's time, so reuse extends nothing, and names the request through which the code
@@ -168,12 +165,12 @@ def find_recent_code(
     *session_tokens* are one browser's. Only a live code session for another request counts.
     """
     row = db.get_row(session, SignatureRequest, request_id)
-    users = (identity.load_session(session, token, act.at, touch=False) for token in session_tokens)
+    users = (load_session(session, token, act.at, touch=False) for token in session_tokens)
     found = [user.factors[-1] for user in users if row and user and _proves_address(session, act, user, row)]
     return max(found, key=lambda factor: factor.at, default=None)
 
 
-def _proves_address(session: Session, act: Actor, user: identity.SessionView, row: SignatureRequest) -> bool:
+def _proves_address(session: Session, act: Actor, user: SessionView, row: SignatureRequest) -> bool:
     own_id = get_code_request_id(user.factors)
     if own_id is None or own_id == row.id:
         return False
@@ -210,14 +207,14 @@ def _get_origin(code: Factor) -> str:
 
 def renew_code_session(
     act: Actor, *, request_id: str, session_token: str, code: str
-) -> tuple[Factor, identity.SessionGrant]:
+) -> tuple[Factor, SessionGrant]:
     """Verify a new code in an existing code session and rotate its token. Runs its own transactions."""
 
-    def renew(session: Session, act: Actor, row: SignatureRequest) -> tuple[Factor, identity.SessionGrant]:
+    def renew(session: Session, act: Actor, row: SignatureRequest) -> tuple[Factor, SessionGrant]:
         factor = _build_factor(act, row)
         # The first factor decides what a session reaches, so a mailbox session keeps it.
         factors = [act.factors[0], factor] if is_mailbox_session(act.factors) else [factor]
-        return factor, identity.rotate_session(session, act, token=session_token, factors=factors)
+        return factor, rotate_session(session, act, token=session_token, factors=factors)
 
     return _use_code(act, request_id, code, renew)
 

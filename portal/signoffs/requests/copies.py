@@ -15,14 +15,14 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
+from portal.identity.people.service import find_person
 from portal.members.invitations.signers import Invitee
 from portal.members.people.appointments import is_former_signer
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
 from portal.members.people.service import get_contact
 from portal.members.people.signers import get_company_signers
+from portal.members.registry.service import load_member
 from portal.signoffs.requests import case, dispatch, former_signers, history
 from portal.signoffs.requests.models import IS_CURRENT, SignatureLink, SignatureRequest, is_for_case
 from portal.signoffs.requests.stage import Stage, get_request_stage
@@ -79,7 +79,7 @@ def list_case_copies(session: Session, campaign_id: str) -> list[tuple[str, Comp
 
 def can_be_asked(session: Session, email: str) -> bool:
     """Return False if the address belongs to a disabled account."""
-    account = identity.find_person(session, email)
+    account = find_person(session, email)
     return account is None or not account.disabled
 
 
@@ -111,7 +111,7 @@ def reissue_copies(session: Session, act: Actor, earlier: Sequence[SignatureRequ
 
 def list_successors(session: Session, stage: Stage, member_id: str) -> list[CompanyPerson]:
     """Return the company's people, and those copied in the case, except its signer there."""
-    contact = get_contact(members.load_member(session, member_id))
+    contact = get_contact(load_member(session, member_id))
     rows = session.scalars(dispatch.select_in_case(session, stage.campaign_id, member_id)).all()
     candidates = [
         *get_company_signers(session, [member_id]).values(),

@@ -23,16 +23,16 @@ from portal.core.i18n.messages import LANGUAGES, msg
 from portal.core.ids import new_id
 from portal.drafting.sent_drafts import record_sent_drafts
 from portal.drafting.service import load_letter
-from portal.identity import service as identity
 from portal.identity.login.emailed_codes import MAX_WRONG_CODES
 from portal.identity.people.email_addresses import address_key, get_email_error
-from portal.members import service as members
+from portal.identity.people.service import PersonView, get_people_by_email
 from portal.members.invitations import signers
 from portal.members.invitations.joining import record_letter_sent
 from portal.members.invitations.service import get_invitee_name_error
 from portal.members.member_merge import get_company_id, list_company_ids, map_merged_ids
 from portal.members.people.appointments import dismiss_signer
 from portal.members.people.replacement import AccountChoice, queue_settlement
+from portal.members.registry.service import get_association
 from portal.signoffs.models import Round
 from portal.signoffs.requests import accounts, appointments, case, former_signers, history, links
 from portal.signoffs.requests.links import Purpose
@@ -435,12 +435,12 @@ def _build_requests(
     session: Session, act: Actor, invitees: Sequence[signers.Invitee], mailing: Mailing
 ) -> list[SignatureRequest]:
     """Validate the input and return unsaved requests. An account's own language takes precedence."""
-    default_language, rows = members.get_association(session).language, []
+    default_language, rows = get_association(session).language, []
     reader_id = invitees[0].member_id if len(invitees) == 1 else None
     if act.is_staff and not mailing.is_copy:  # A copy repeats the message that its signer was sent.
         require_shareable(session, mailing.stage.campaign_id, "message", mailing.message, reader_id, act=act)
     emails = (invitee.email for invitee in invitees if not get_email_error(invitee.email))
-    people = identity.get_people_by_email(session, emails)
+    people = get_people_by_email(session, emails)
     for invitee in invitees:
         person = people.get(address_key(invitee.email))
         _validate(act, invitee, mailing, person)
@@ -464,9 +464,7 @@ def _build_requests(
     return rows
 
 
-def _validate(
-    act: Actor, invitee: signers.Invitee, mailing: Mailing, person: identity.PersonView | None
-) -> None:
+def _validate(act: Actor, invitee: signers.Invitee, mailing: Mailing, person: PersonView | None) -> None:
     """Raise `ValidationError` for invalid input. *person* is the address's account, if any."""
     is_mailbox = act.is_staff and not mailing.for_works and not invitee.name.strip()
     name_error = None if mailing.is_copy or is_mailbox else get_invitee_name_error(invitee.name)

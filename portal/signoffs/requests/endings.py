@@ -19,13 +19,13 @@ from portal.campaigns.service import lock_campaign
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.errors import Conflict
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
+from portal.identity.people.service import find_person
 from portal.members.member_merge import get_company_id, list_company_ids
 from portal.members.people.access import find_ending, get_contact_binding
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.signers import find_company_signer
+from portal.members.registry.service import load_member
 from portal.signoffs.requests import accounts, case, copies, dispatch, former_signers, links
 from portal.signoffs.requests.models import CASE_ID, HAS_ENDED, SignatureRequest, is_only_for_works
 
@@ -169,11 +169,11 @@ def settle_queued_ending(session: Session, act: Actor, payload: Mapping[str, Any
     if (ending := find_ending(session, payload["ending_id"])) is None:
         return None
     member_id, email_key = ending
-    member = members.load_member(session, get_company_id(session, member_id))
+    member = load_member(session, get_company_id(session, member_id))
     contact = CompanyPerson(
         member.contact_email, member.contact_name, member.contact_title, member.contact_language
     )
-    about, account = get_contact_binding(session, member.id), identity.find_person(session, contact.email)
+    about, account = get_contact_binding(session, member.id), find_person(session, contact.email)
     is_confirmed = payload.get("confirmed_contact") == about and not (account and account.id == payload["by"])
     settle_ending(
         session,

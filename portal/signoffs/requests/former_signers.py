@@ -18,13 +18,13 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
 from portal.drafting.service import load_letter
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
 from portal.members.authority_rules import is_same_person_name
 from portal.members.dto import SeatView
 from portal.members.invitations import signers
 from portal.members.member_merge import list_company_ids
 from portal.members.people import replacement
 from portal.members.people.appointments import is_former_signer
+from portal.members.seats.service import list_active_seats, list_person_seats
 from portal.signoffs.models import Round
 from portal.signoffs.requests.models import CASE_ID, IS_CURRENT, SignatureRequest
 
@@ -37,7 +37,7 @@ def require_not_replaced(session: Session, act: Actor, campaign_id: str) -> None
     """
     if act.member_id is None or act.grant is not None:
         return
-    for seat in members.list_person_seats(session, act.person_id or ""):
+    for seat in list_person_seats(session, act.person_id or ""):
         if seat.member_id == act.member_id and _is_shut_out(session, seat, campaign_id):
             raise Forbidden(
                 msg("You are no longer your company’s signer for this letter. Contact the association.")
@@ -77,7 +77,7 @@ def filter_kept_requests(
 
 def list_leavers_requests(session: Session, member_id: str) -> list[SignatureRequest]:
     """Return the current requests that delay the removal of any of the company's accounts."""
-    seats = [seat for seat in members.list_active_seats(session, member_id) if seat.awaits_removal]
+    seats = [seat for seat in list_active_seats(session, member_id) if seat.awaits_removal]
     held = _list_held(session, list_company_ids(session, member_id)) if seats else ()
     return [row for seat in seats for row in filter_kept_requests(session, held, seat)]
 
@@ -120,7 +120,7 @@ def remove_replaced_user(session: Session, act: Actor, old: SignatureRequest, ne
     staff's choice applies instead. The caller must check permissions.
     """
     member_ids = list_company_ids(session, old.member_id)
-    for seat in members.list_active_seats(session, member_ids[0]):
+    for seat in list_active_seats(session, member_ids[0]):
         own = filter_own_requests(session.scalars(_select_requests(member_ids)).all(), seat)
         stays = seat.is_replaced or address_key(seat.email) == new.email_key
         if old in own and not stays and not _has_current(session, own):

@@ -20,8 +20,9 @@ from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import POLICY, Permission, Role
 from portal.document.document import check_text
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
+from portal.identity.sessions import SessionView
+from portal.identity.sso.providers import may_act_for
 from portal.members.member_merge import get_company_id, list_company_ids
 from portal.signoffs import tally
 from portal.signoffs.receipts.document import format_evidence_time
@@ -53,7 +54,7 @@ class GrantedRole:
 
 
 def find_granted_role(
-    session: Session, act: Actor, *, request_id: str, user: identity.SessionView, letter_id: str | None = None
+    session: Session, act: Actor, *, request_id: str, user: SessionView, letter_id: str | None = None
 ) -> GrantedRole | None:
     """Return the role that the request grants to this session, or None if it grants nothing.
 
@@ -113,14 +114,12 @@ def has_unissued_signature(session: Session, campaign_id: str, member_id: str) -
     )
 
 
-def _is_strong_enough(
-    session: Session, row: SignatureRequest, user: identity.SessionView, stage: Stage
-) -> bool:
+def _is_strong_enough(session: Session, row: SignatureRequest, user: SessionView, stage: Stage) -> bool:
     if get_code_request_id(user.factors) is not None:
         return not links.list_needing_sign_in(session, [row], stage)
     if links.needs_second_factor(session, stage) and not user.is_strong:
         return False
-    return identity.may_act_for(session, session_id=user.id, member_id=get_company_id(session, row.member_id))
+    return may_act_for(session, session_id=user.id, member_id=get_company_id(session, row.member_id))
 
 
 def _get_role(row: SignatureRequest) -> Role:

@@ -9,13 +9,13 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
+from portal.members.dto import MemberView
 from portal.members.invitations.joining import list_corrected_contacts
 from portal.signoffs.requests.models import HAS_ENDED, LETTERS, SignatureLink, SignatureRequest, is_for_case
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, SIGNER_FIELDS
 
 
-def map_corrected_signers(session: Session) -> dict[tuple[str, str, str], members.MemberView]:
+def map_corrected_signers(session: Session) -> dict[tuple[str, str, str], MemberView]:
     """Return the members whose contact corrected their own details after being asked to sign.
 
     A key is the member id, the `address_key` and the name under which the person had been asked.

@@ -8,8 +8,8 @@ from datetime import datetime
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
+from portal.identity.people.service import get_people
 from portal.members.contact_lookup import query_contacts
 from portal.members.dto import MemberView
 from portal.members.member_merge import get_company_id, list_company_ids
@@ -94,7 +94,7 @@ def list_unissued_signatures(session: Session, member_id: str) -> list[UnissuedS
             if request := requests.get((evidence.get("signature_request") or {}).get("id")):
                 signatures.append(UnissuedSignature(request.email, stage, answer.id, request.has_ended))
                 continue
-            for person in identity.get_people(session, [evidence["person"]["id"]]).values():
+            for person in get_people(session, [evidence["person"]["id"]]).values():
                 is_seated = any(
                     seat.member_id in member_ids for seat in list_person_seats(session, person.id)
                 )

@@ -14,9 +14,9 @@ from portal.core.assurance import Assurance
 from portal.core.errors import Forbidden
 from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
-from portal.identity.service import find_person
+from portal.identity.people.service import find_person
 from portal.members.invitations.signers import is_current_member
-from portal.members.service import list_active_seats
+from portal.members.seats.service import list_active_seats
 from portal.signoffs.emails import build_link_secret
 from portal.signoffs.requests.dispatch import select_in_case
 from portal.signoffs.requests.former_signers import require_not_replaced

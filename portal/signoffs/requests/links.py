@@ -17,19 +17,21 @@ from portal.core.assurance import Assurance
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.drafting import service as drafting
-from portal.identity import service as identity
 from portal.identity.people.credentials import (
     filter_stronger_sign_in,
     has_password_or_passkey,
     map_linked_providers,
 )
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
+from portal.identity.people.service import get_people
 from portal.members.company_emails import CompanyEmail, email_company
 from portal.members.invitations import signers
 from portal.members.invitations.dto import find_account
 from portal.members.member_merge import get_company_id, map_merged_ids
+from portal.members.registry import service as registry
 from portal.members.registry.membership import is_former_member, list_former_ids
+from portal.members.registry.service import get_association
+from portal.members.seats.service import list_person_seats
 from portal.notifications import outbox
 from portal.signoffs import emails, tally
 from portal.signoffs.models import RollEntry
@@ -209,7 +211,7 @@ def lacks_account(session: Session, row: SignatureRequest) -> bool:
     person, company_id = find_account(session, row.email), get_company_id(session, row.member_id)
     return person is None or (
         company_id in map_linked_providers(session, person.id)
-        and all(seat.member_id != company_id for seat in members.list_person_seats(session, person.id))
+        and all(seat.member_id != company_id for seat in list_person_seats(session, person.id))
     )
 
 
@@ -236,12 +238,12 @@ def choose_emailed_request(session: Session, row: SignatureRequest, stage: Stage
 
 def has_two_person_rule(session: Session) -> bool:
     """Return True if one person must prepare a company's answer and another sign it."""
-    return bool(members.get_association(session).settings.get("two_people"))
+    return bool(get_association(session).settings.get("two_people"))
 
 
 def needs_second_factor(session: Session, stage: Stage) -> bool:
     """Return True if every signer needs two-step verification. Supporters cannot be given accounts."""
-    return members.get_association(session).second_factor_for_all and not stage.for_supporter
+    return get_association(session).second_factor_for_all and not stage.for_supporter
 
 
 def has_stronger_sign_in(session: Session, email: str, company_id: str) -> bool:
@@ -318,7 +320,7 @@ def get_stage_names(session: Session, stage: Stage, member_id: str) -> dict[str,
     """Return a member's current names, or a supporter's as the stage's letter prints them."""
     entry = db.get_row(session, RollEntry, stage.round_id, member_id) if stage.for_supporter else None
     line = get_current_line(session, entry.round_id, to_roll_line(entry)) if entry else None
-    return dict(line.names if line else members.member_names(session, [member_id])[member_id])
+    return dict(line.names if line else registry.member_names(session, [member_id])[member_id])
 
 
 def get_sender_name(session: Session, row: SignatureRequest) -> str:
@@ -332,7 +334,7 @@ def get_sender_names(session: Session, rows: Collection[SignatureRequest]) -> di
     A signer is named as on their own request in the case, or else by their address, because several people
     may share an address and so its account. Staff, and users who had no request, have their account's name.
     """
-    people = identity.get_people(session, {row.sent_by for row in rows if row.sent_by})
+    people = get_people(session, {row.sent_by for row in rows if row.sent_by})
     names = {row.id: people[row.sent_by].name if row.sent_by else "" for row in rows}
     sender_keys = {
         row.id: address_key(people[row.sent_by].email)
@@ -385,7 +387,7 @@ def queue_request_emails(
     rows = [row for row in rows if not (row.for_works and row.member_id in former_ids)]
     if not rows:
         return
-    member_names = members.member_names(session, [row.member_id for row in rows])
+    member_names = registry.member_names(session, [row.member_id for row in rows])
     sender_names = get_sender_names(session, rows)
     signer_names = _name_signers(session, stage, rows)
     reminded = stage.round if purpose is Purpose.remind else None
@@ -424,7 +426,7 @@ def _describe_stage(session: Session, stage: Stage, purpose: Purpose) -> dict[st
     if stage.round:
         association, addressee = stage.round.frame["association"]["names"], stage.round.frame["addressee"]
     else:
-        association = members.get_association(session).names
+        association = get_association(session).names
         addressee = campaigns.load_campaign(session, stage.campaign_id).addressee
     is_revised = purpose in {Purpose.revised, Purpose.sign_again} and not stage.for_supporter
     is_repeated = purpose in {Purpose.sign_again, Purpose.details_changed}

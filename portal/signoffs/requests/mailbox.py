@@ -18,14 +18,17 @@ from portal.core.actor import SIGN_IN_PAGE, Actor, Factor, FactorKind, is_mailbo
 from portal.core.assurance import Assurance
 from portal.core.errors import FieldError, Forbidden, ValidationError
 from portal.core.permissions import Role
-from portal.identity import service as identity
+from portal.identity import sessions
 from portal.identity.login import emailed_codes
 from portal.identity.people.email_addresses import address_key, get_email_error
-from portal.members import service as members
+from portal.identity.people.service import create_person, find_person
+from portal.identity.sessions import SessionGrant, SessionView, load_session
 from portal.members.contact_lookup import query_contacts
 from portal.members.invitations.joining import join_by_code
 from portal.members.invitations.officers import has_accepted_as_officer
 from portal.members.member_merge import get_company_id, list_company_ids
+from portal.members.registry.service import find_association
+from portal.members.seats.service import list_person_seats
 from portal.signoffs.requests import codes, links
 from portal.signoffs.requests.case import load_cases_together
 from portal.signoffs.requests.grants import GrantedRole, find_granted_role
@@ -40,7 +43,7 @@ class _Recipient(NamedTuple):
 
 def accepts_codes(session: Session) -> bool:
     """Return True unless the association requires more than an emailed code of every member."""
-    association = members.find_association(session, None)
+    association = find_association(session, None)
     return bool(
         association and association.assurance is Assurance.standard and not association.second_factor_for_all
     )
@@ -63,7 +66,7 @@ def send_code(session: Session, act: Actor, *, email: str, browser_token: str = 
     return browser_token
 
 
-def sign_in(act: Actor, *, email: str, browser_token: str, code: str) -> identity.SessionGrant:
+def sign_in(act: Actor, *, email: str, browser_token: str, code: str) -> SessionGrant:
     """Verify a code and open a mailbox session. Runs its own transactions, so that a wrong guess is counted.
 
     Raises `ValidationError` for a wrong, used or expired code, `RateLimitExceeded`, and `Forbidden`.
@@ -73,7 +76,7 @@ def sign_in(act: Actor, *, email: str, browser_token: str, code: str) -> identit
     return db.run(open_session, act, email=email)
 
 
-def open_session(session: Session, act: Actor, *, email: str) -> identity.SessionGrant:
+def open_session(session: Session, act: Actor, *, email: str) -> SessionGrant:
     """Open a mailbox session for an address that the caller has verified.
 
     An account without a password is created if there is none. Raises `Forbidden` if a code is not enough.
@@ -81,17 +84,17 @@ def open_session(session: Session, act: Actor, *, email: str) -> identity.Sessio
     recipient = _find_recipient(session, email)
     if recipient is None:
         raise Forbidden(codes.NO_CODE_MESSAGE)
-    person = identity.find_person(session, email) or identity.create_person(
+    person = find_person(session, email) or create_person(
         session, act, email=recipient.email, name=recipient.name, language=act.language
     )
     join_by_code(session, act, email)
     factor = Factor(FactorKind.email_code, act.at, {"request": SIGN_IN_PAGE})
-    return identity.open_session(session, act, person_id=person.id, factors=[factor])
+    return sessions.open_session(session, act, person_id=person.id, factors=[factor])
 
 
 def _find_recipient(session: Session, email: str) -> _Recipient | None:
     """Return the signer, contact or colleague at this address, unless a code is not enough for them."""
-    person = identity.find_person(session, email)
+    person = find_person(session, email)
     if not accepts_codes(session) or (person and not _is_same_mailbox(person.email, email)):
         return None
     for row, _campaign_id in _list_requests(session, email):
@@ -134,7 +137,7 @@ def _is_same_mailbox(first: str, second: str) -> bool:
 def find_roles(
     session: Session,
     act: Actor,
-    user: identity.SessionView,
+    user: SessionView,
     *,
     campaign_id: str | None = None,
     letter_id: str | None = None,
@@ -164,7 +167,7 @@ def find_roles(
     roles = [role for role in granted if role]
     if is_mailbox_session(user.factors):
         return roles
-    seats = members.list_person_seats(session, user.person_id)
+    seats = list_person_seats(session, user.person_id)
     is_officer = user.is_strong and any(Role.officer in seat.roles for seat in seats)
     if roles and is_officer and has_accepted_as_officer(session, user.email):
         return roles
@@ -192,7 +195,7 @@ def list_roles(session: Session, act: Actor, *, token: str) -> list[GrantedRole]
 
     A URL selects one with ``?signer=`` and the id of its request.
     """
-    user = identity.load_session(session, token, act.at, touch=False)
+    user = load_session(session, token, act.at, touch=False)
     newest: dict[tuple[str, str], GrantedRole] = {}
     for role in find_roles(session, act, user) if user else ():
         newest.setdefault((role.grant.campaign_id, role.member_id), role)

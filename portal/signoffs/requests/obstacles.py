@@ -18,9 +18,10 @@ from portal.identity.people.sign_in_methods import (
     select_accounts,
     select_disabled_or_linked,
 )
-from portal.members import service as members
+from portal.members.dto import SeatView
 from portal.members.invitations.overview import select_invitations
 from portal.members.registry.membership import select_departed
+from portal.members.seats.service import get_active_seats_by_member
 from portal.signoffs.models import IS_MEMBER, RollEntry, RoundState
 from portal.signoffs.requests.former_signers import filter_own_requests
 from portal.signoffs.requests.links import list_needing_sign_in
@@ -62,7 +63,7 @@ def map_obstacles(session: Session, round_id: str) -> Mapping[str, Obstacle]:
     if not rows:
         return {}
     if is_strict:
-        seats = members.get_active_seats_by_member(session, (row.member_id for row in rows))
+        seats = get_active_seats_by_member(session, (row.member_id for row in rows))
         found = [_check_strict(row, seats.get(row.member_id, ())) for row in rows]
     else:
         signing_in = list_needing_sign_in(session, rows, build_round_stage(build_round_view(session, round_)))
@@ -93,7 +94,7 @@ def _check_standard(row: Any, *, must_sign_in: bool) -> Obstacle | None:
     return _check_account(row, must_sign_in=must_sign_in)
 
 
-def _check_strict(row: Any, seats: Sequence[members.SeatView]) -> Obstacle | None:
+def _check_strict(row: Any, seats: Sequence[SeatView]) -> Obstacle | None:
     if obstacle := _check_account(row, must_sign_in=True):
         return obstacle
     is_invited = row.invitation_state == "pending" and Role.signatory in row.invited_roles

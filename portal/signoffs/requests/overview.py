@@ -19,12 +19,12 @@ from portal.core.permissions import Permission
 from portal.identity.login.emailed_codes import MAX_WRONG_CODES
 from portal.identity.people.email_addresses import address_key
 from portal.identity.people.sign_in_methods import select_accounts
-from portal.members import service as members
 from portal.members.authority_rules import is_same_person_name
+from portal.members.registry.service import list_members, load_member
 from portal.notifications.email_states import select_messages
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry, Signoff
-from portal.signoffs.quorum.evaluation import LocalizedName
+from portal.signoffs.quorum.rules import LocalizedName
 from portal.signoffs.requests.case import get_case_stages
 from portal.signoffs.requests.dto import SignatureRequestView
 from portal.signoffs.requests.links import has_two_person_rule, select_message_key
@@ -65,7 +65,7 @@ def get_signer(
             stage = other
     return SignerView(
         stage,
-        members.load_member(session, member_id).names,
+        load_member(session, member_id).names,
         find_signer(session, stage, member_id),
         stage.assurance is Assurance.strict or has_two_person_rule(session),
     )
@@ -78,7 +78,7 @@ def describe_address_uses(
     require_permission(act, Permission.round_remind)
     key, requests_by_member = address_key(email), list_letter_requests(session, act, letter_id=letter_id)
     messages = []
-    for member in members.list_members(session, act):
+    for member in list_members(session, act):
         if member.id == member_id:
             continue
         values = {"email": email, "company": LocalizedName("—", names=member.names)}

@@ -11,13 +11,16 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor
 from portal.core.permissions import Role
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
+from portal.identity.people.service import people_subquery
 from portal.members.company_emails import LinkRecipient
+from portal.members.dto import Recipient, SeatView
 from portal.members.invitations.signers import attach_token, is_pending
 from portal.members.member_merge import map_merged_ids
+from portal.members.registry import service as registry
 from portal.members.registry.membership import list_former_ids, select_departed
+from portal.members.registry.service import load_member, roll_members
+from portal.members.seats.service import get_active_seats_by_member
 from portal.notifications import outbox
 from portal.signoffs.models import SUPPORTER_KIND, RollEntry, Signoff
 from portal.signoffs.requests import tokens
@@ -73,7 +76,7 @@ def _list_enrolling(session: Session, act: Actor, request_ids: Sequence[str]) ->
 
 def list_round_recipients(
     session: Session, round_id: str, member_ids: Iterable[str], *roles: Role, with_copies: bool = False
-) -> Mapping[str, tuple[members.Recipient, ...]]:
+) -> Mapping[str, tuple[Recipient, ...]]:
     """Return each member's recipients, limited to *roles* if given. The caller must check permissions.
 
     A requested signer counts as a signatory, and has the request's id in place of a seat's. So has a copied
@@ -93,15 +96,13 @@ def list_round_recipients(
     may_have_seats = unique_ids - {row.member_id for row in signers if row.kind == SUPPORTER_KIND}
     recipients = {
         member_id: tuple(
-            members.Recipient(seat.id, seat.email, seat.language, seat.person_name, seat.member_names or {})
+            Recipient(seat.id, seat.email, seat.language, seat.person_name, seat.member_names or {})
             for seat in seats
             if not seat.awaits_removal
         )
-        for member_id, seats in members.get_active_seats_by_member(
-            session, may_have_seats, *(roles or Role)
-        ).items()
+        for member_id, seats in get_active_seats_by_member(session, may_have_seats, *(roles or Role)).items()
     }
-    names = members.member_names(session, unique_ids & {row.member_id for row in signers})
+    names = registry.member_names(session, unique_ids & {row.member_id for row in signers})
     for row in signers:
         users = recipients.get(row.member_id, ())
         if row.member_id in unique_ids and all(address_key(user.email) != row.email_key for user in users):
@@ -114,16 +115,16 @@ def list_round_recipients(
 
 def list_case_recipients(
     session: Session, campaign_id: str, company_ids: set[str]
-) -> Mapping[str, Collection[members.Recipient | members.SeatView]]:
+) -> Mapping[str, Collection[Recipient | SeatView]]:
     """Return each company's users, signer and copied colleagues in any letter of the case, once per address.
 
     *company_ids* are current IDs. A company with no reader is left out. The caller must check permissions.
     """
-    readers: dict[str, dict[str, members.Recipient | members.SeatView]] = {}
-    for company_id, seats in members.get_active_seats_by_member(session, company_ids, *Role).items():
+    readers: dict[str, dict[str, Recipient | SeatView]] = {}
+    for company_id, seats in get_active_seats_by_member(session, company_ids, *Role).items():
         for seat in (seat for seat in seats if not seat.awaits_removal):
             readers.setdefault(company_id, {})[address_key(seat.email)] = seat
-    merged, names = map_merged_ids(session), members.member_names(session, company_ids)
+    merged, names = map_merged_ids(session), registry.member_names(session, company_ids)
     is_reader = ~SignatureRequest.for_works | SignatureRequest.is_copy
     for row in session.execute(_select_current().where(is_for_case(campaign_id), is_reader)):
         if (company_id := merged.get(row.member_id, row.member_id)) in company_ids:
@@ -145,7 +146,7 @@ def list_letter_signers(
     rows = {row.member_id: row for row in reversed(session.execute(query).all())}
     return {
         member.member_id: RequestedSigner.from_request(row, member.names)
-        for member in members.roll_members(session, rows)
+        for member in roll_members(session, rows)
         if (row := rows[member.member_id])
     }
 
@@ -156,7 +157,7 @@ def list_letter_copies(
     """Return the colleagues who are copied, each after its member's id. The caller checks permissions."""
     is_wanted = SignatureRequest.is_copy & SignatureRequest.member_id.in_(set(member_ids))
     rows = session.execute(_select_current().where(is_for_letter(letter_id), is_wanted)).all()
-    names = members.member_names(session, {row.member_id for row in rows})
+    names = registry.member_names(session, {row.member_id for row in rows})
     return [(row.member_id, RequestedSigner.from_request(row, names[row.member_id])) for row in rows]
 
 
@@ -166,13 +167,13 @@ def list_draft_readers(session: Session, letter_id: str) -> list[RequestedSigner
     return [
         RequestedSigner.from_request(row, member.names)
         for row in session.execute(_select_current().where(is_for_draft)).all()
-        if (member := members.load_member(session, row.member_id)).left_at is None
+        if (member := load_member(session, row.member_id)).left_at is None
     ]
 
 
 def _select_current() -> sa.Select[Any]:
     """Select the current requests, newest first, except those to disabled accounts."""
-    person = identity.people_subquery("signer")
+    person = people_subquery("signer")
     disabled = sa.select(sa.func.lower(person.c.email)).where(person.c.disabled)
     return (
         sa.select(SignatureRequest.__table__)

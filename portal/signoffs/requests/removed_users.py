@@ -10,10 +10,10 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.drafting.service import load_letter
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
 from portal.members.dto import SeatView
 from portal.members.member_merge import list_company_ids
 from portal.members.people.appointments import clear_appointee
+from portal.members.seats.service import list_active_seats
 from portal.signoffs.requests import dispatch
 from portal.signoffs.requests.former_signers import filter_kept_requests, filter_own_requests
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_only_for_works
@@ -28,7 +28,7 @@ def revoke_user_requests(session: Session, act: Actor, seat: SeatView) -> None:
     if seat.member_id is None:
         return
     clear_appointee(session, seat.member_id, seat.email)
-    users = members.list_active_seats(session, seat.member_id)
+    users = list_active_seats(session, seat.member_id)
     remaining = [address_key(user.email) for user in users if user.id != seat.id]
     query = sa.select(SignatureRequest).where(
         SignatureRequest.member_id.in_(list_company_ids(session, seat.member_id)),

@@ -14,7 +14,7 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import RequestGrant
 from portal.core.assurance import Assurance
 from portal.db import Base
-from portal.members import service as members
+from portal.members.registry.service import find_association
 from portal.signoffs.models import Round, RoundState, Signoff
 from portal.signoffs.requests import links
 from portal.signoffs.requests.models import SignatureRequest
@@ -180,7 +180,7 @@ def get_url_assurance(session: Session, arguments: Mapping[str, Any]) -> Assuran
     round_id = _find_in_url(session, "round_id", arguments)
     if row := round_id and db.get_row(session, Round, round_id):
         return get_assurance(row.frame)
-    association = members.find_association(session, None)
+    association = find_association(session, None)
     if association is None or association.assurance is Assurance.strict:
         return Assurance.strict
     campaign_id = find_campaign_id(session, arguments)

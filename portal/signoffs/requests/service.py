@@ -21,9 +21,9 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.identity import rate_limits
-from portal.identity import service as identity
 from portal.identity.login.emailed_codes import MAX_WRONG_CODES
 from portal.identity.people.email_addresses import address_key
+from portal.identity.people.service import find_person, get_people
 from portal.members.invitations import signers
 from portal.members.member_merge import get_company_id, map_merged_ids
 from portal.members.people.appointments import dismiss_signer
@@ -31,13 +31,11 @@ from portal.members.people.replacement import AccountChoice
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry, Round, is_supporter_id
 from portal.signoffs.requests import accounts, case, copies, dispatch, links, tokens
-from portal.signoffs.requests.codes import send_code
-from portal.signoffs.requests.dispatch import MAX_MESSAGE, Mailing
-from portal.signoffs.requests.dto import LinkView, SignatureRequestView
+from portal.signoffs.requests.dispatch import Mailing
+from portal.signoffs.requests.dto import SignatureRequestView
 from portal.signoffs.requests.endings import settle_leavers
 from portal.signoffs.requests.former_signers import require_not_replaced
-from portal.signoffs.requests.grants import declare_authority, lock_granted_request
-from portal.signoffs.requests.links import open_link
+from portal.signoffs.requests.grants import lock_granted_request
 from portal.signoffs.requests.models import (
     HAS_ENDED,
     IS_CURRENT,
@@ -56,29 +54,6 @@ from portal.signoffs.requests.stage import (
     require_still_asked,
 )
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
-
-__all__ = [
-    "MAX_MESSAGE",
-    "LinkView",
-    "SignatureRequestView",
-    "declare_authority",
-    "get_granted_request",
-    "get_latest_signers",
-    "get_renewal",
-    "list_letter_requests",
-    "list_requests",
-    "needs_step_up",
-    "open_link",
-    "remind_request",
-    "remind_requests",
-    "renew_link",
-    "request_comments",
-    "request_signature",
-    "request_signatures",
-    "request_works",
-    "resend_request",
-    "send_code",
-]
 
 _IS_FOR_MEMBER: Final = ~is_supporter_id(SignatureRequest.member_id)
 _OWN_ADDRESS_MESSAGE: Final = msg(
@@ -118,7 +93,7 @@ def request_signature(
     """
     stage = _lock_member(session, act, round_id, letter_id, member_id)
     require_still_asked(session, stage, member_id)
-    holder = None if act.is_staff else identity.find_person(session, email)
+    holder = None if act.is_staff else find_person(session, email)
     if holder and holder.id == act.person_id:
         raise ValidationError([FieldError("email", _OWN_ADDRESS_MESSAGE)])
     invitee = signers.Invitee(member_id, name, email, language or "", title)
@@ -283,7 +258,7 @@ def revoke_signer_requests(session: Session, act: Actor, *, letter_id: str, sign
     """
     evidence = signoff.act["evidence"]
     person_id, request = evidence["person"]["id"], evidence.get("signature_request")
-    email = request["sent_to"] if request else identity.get_people(session, [person_id])[person_id].email
+    email = request["sent_to"] if request else get_people(session, [person_id])[person_id].email
     campaign_id = drafting.load_letter(session, letter_id).campaign_id
     for row in dispatch.lock_case(session, act, campaign_id, [signoff.member_id])[signoff.member_id]:
         is_passed_on = not row.sent_by_staff and (row.sent_by == person_id or row.sent_at > signoff.at)

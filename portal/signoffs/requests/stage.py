@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import get_participant
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, NotFound
@@ -104,7 +105,7 @@ def get_stage(session: Session, letter_id: str, member_id: str) -> Stage:
         )
     if get_company_id(session, member_id) != member_id:  # Its participation moved in the merge.
         return build_round_stage(view) if view else build_draft_stage(session, letter)
-    participant = campaigns.get_participant(session, letter.campaign_id, member_id)
+    participant = get_participant(session, letter.campaign_id, member_id)
     if view is not None and (
         participant.state == "left" or letter.abandoned_at or not _is_circulated(session, view, member_id)
     ):

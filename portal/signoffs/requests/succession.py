@@ -14,6 +14,7 @@ from portal.identity.people.email_addresses import address_key
 from portal.members.member_merge import list_company_ids
 from portal.members.people.replacement import AccountChoice
 from portal.signoffs.requests import endings, overview, service
+from portal.signoffs.requests.dto import SignatureRequestView
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest
 from portal.signoffs.requests.stage import get_request_stage, is_left_behind
 
@@ -52,7 +53,7 @@ def replace_signers(
     keep_copied: bool = False,
     future_letters: bool | None = None,
     account_choice: AccountChoice | None = None,
-) -> service.SignatureRequestView:
+) -> SignatureRequestView:
     """Call `request_signature` in each case, keeping its language and message. Return the last request.
 
     If several cases invite the person to create an account, the last invitation replaces the others.

@@ -25,8 +25,8 @@ from portal.core.i18n.messages import join_messages, msg
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
 from portal.drafting import service as drafting
-from portal.members import service as members
 from portal.members.invitations.officers import remind_invited_officers
+from portal.members.seats.service import list_active_seats
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import (
@@ -262,7 +262,7 @@ def _mark_carried(session: Session, act: Actor, row: Round, *, officer: Actor | 
         context={"tally": counts},
         with_actor=False,
     )
-    if (needed := view.officers_needed - len(members.list_active_seats(session, None, Role.officer))) > 0:
+    if (needed := view.officers_needed - len(list_active_seats(session, None, Role.officer))) > 0:
         remind_invited_officers(session, act, view.opened_at, needed=needed)
     return view
 

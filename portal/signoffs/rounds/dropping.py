@@ -16,8 +16,10 @@ from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
+from portal.members.dto import SeatView
+from portal.members.registry.service import get_association
+from portal.members.seats.service import get_active_seats_by_member
 from portal.signoffs.requests.stage import get_stage
 from portal.signoffs.rounds.queries import get_round_row
 from portal.signoffs.rounds.roll import list_last_asked
@@ -56,14 +58,14 @@ def readmit(session: Session, letter: drafting.LetterView, member_ids: Collectio
 
 def _notify(session: Session, act: Actor, letter: drafting.LetterView, member_id: str) -> None:
     """Email the company's users and the letter's link holders, with the subject that they last saw."""
-    seats = members.get_active_seats_by_member(session, [member_id], *Role).get(member_id, ())
+    seats = get_active_seats_by_member(session, [member_id], *Role).get(member_id, ())
     holders = list_link_holders(session, letter.campaign_id, [member_id])
-    readers: list[members.SeatView | LinkHolder] = [
+    readers: list[SeatView | LinkHolder] = [
         *seats,
         *(one for one in holders if one.letter_id == letter.id),
     ]
     context = {
-        "association_names": dict(members.get_association(session).names),
+        "association_names": dict(get_association(session).names),
         "subject": dict(get_stage(session, letter.id, member_id).subject),
     }
     emails = (

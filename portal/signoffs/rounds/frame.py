@@ -45,7 +45,8 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.campaigns.recipients import list_address_lines
+from portal.campaigns.letter_options import LetterOptions
+from portal.campaigns.recipients import get_recipient_lists, list_address_lines
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
@@ -58,8 +59,8 @@ from portal.drafting.service import LetterView
 from portal.evidence import service as evidence
 from portal.evidence.printing import get_printed_details
 from portal.members import names
-from portal.members import service as members
 from portal.members.registry.paper import get_paper
+from portal.members.registry.service import get_association
 from portal.signoffs import consents
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import Decision, DeferredSignoff, RollEntry, Round, Signoff, Visibility
@@ -184,7 +185,7 @@ def _find_deferred_format(session: Session, reference: str, default: dict[str, A
 
 def describe_association(session: Session) -> dict[str, Any]:
     """Return the current name, address and letterhead, as a frame holds them."""
-    association = members.get_association(session)
+    association = get_association(session)
     return {
         "names": dict(association.names),
         "address": {language: list(lines) for language, lines in association.address.items()},
@@ -202,7 +203,7 @@ def _describe_addressee(addressee: Mapping[str, Any], brief: Mapping[str, Any]) 
         "address": format_address_with_agent(
             addressee.get("address") or {}, (brief.get("addressee") or {}).get("agent")
         ),
-        **campaigns.get_recipient_lists(addressee),
+        **get_recipient_lists(addressee),
         **get_recipient_lines(addressee),
     }
 
@@ -309,7 +310,7 @@ def _describe_exhibit(exhibit: evidence.ExhibitView) -> dict[str, Any]:
     }
 
 
-def build_option_keys(options: campaigns.LetterOptions, brief: Mapping[str, Any]) -> dict[str, Any]:
+def build_option_keys(options: LetterOptions, brief: Mapping[str, Any]) -> dict[str, Any]:
     """Return the frame's ``presentation`` and ``contact``, each only if it differs from the default.
 
     US Letter paper implies US spelling, so ``spelling`` is frozen only for US law on other paper.

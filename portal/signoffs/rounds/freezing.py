@@ -17,7 +17,7 @@ from portal.core.errors import Conflict
 from portal.core.i18n.messages import join_messages, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
-from portal.members import service as members
+from portal.members.seats.service import list_active_seats
 from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import get_narrowed_answers
 from portal.signoffs.corrections.amendment_rules import AnswerValidity
@@ -28,7 +28,8 @@ from portal.signoffs.models import (
     RoundState,
 )
 from portal.signoffs.offline.queries import require_no_pending_withdrawal
-from portal.signoffs.quorum.evaluation import Verdict, describe_quorum_rule
+from portal.signoffs.quorum.evaluation import Verdict
+from portal.signoffs.quorum.rules import describe_quorum_rule
 from portal.signoffs.rounds.queries import (
     build_round_view,
     find_carried_row,
@@ -147,6 +148,6 @@ def _build_snapshot(
 def _sort_countersignatures(session: Session, view: RoundView) -> tuple[CountersignatureView, ...]:
     """Return the countersignatures in the order of the Users page. Officers who have left come last."""
     signatures = view.countersigning.signatures if view.countersigning else ()
-    seats = members.list_active_seats(session, None) if len(signatures) > 1 else ()
+    seats = list_active_seats(session, None) if len(signatures) > 1 else ()
     positions = {seat.person_id: position for position, seat in enumerate(seats)}
     return tuple(sorted(signatures, key=lambda signature: positions.get(signature.person_id, len(seats))))

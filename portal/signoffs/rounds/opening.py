@@ -16,6 +16,7 @@ from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.annex_changes import clear_annex_changes
+from portal.campaigns.participation import invite_members, list_participants
 from portal.core.actor import Actor, require_permission
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
@@ -24,11 +25,14 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
+from portal.drafting.readiness.checks import allows_opening
+from portal.drafting.readiness.context import CheckResult, Severity
 from portal.drafting.readiness.signatory_checks import TYPED_SIGNATORIES
 from portal.evidence.printing import hide_printed_forms
-from portal.members import service as members
 from portal.members.company_emails import CompanyEmail, email_company
+from portal.members.registry.service import load_member, load_members
 from portal.members.seats.authority import request_name_verification
+from portal.members.seats.service import get_active_seats_by_member, list_active_seats
 from portal.signoffs import consents, emails
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import (
@@ -42,8 +46,7 @@ from portal.signoffs.models import (
     is_deferred,
     is_supporter_id,
 )
-from portal.signoffs.quorum.evaluation import LocalizedName
-from portal.signoffs.quorum.rules import require_members
+from portal.signoffs.quorum.rules import LocalizedName, require_members
 from portal.signoffs.requests import dispatch
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.recipients import RequestedSigner
@@ -142,13 +145,13 @@ def _run_checks(
     *,
     terms: RoundTerms,
     seal: readiness.SealFacts | None,
-) -> Sequence[readiness.CheckResult]:
+) -> Sequence[CheckResult]:
     """Run the readiness checks and, unless one of them blocks the round, the preflight."""
     facts = collect_readiness_facts(
         session, act, letter, lines, rule, terms.deadline, officers_needed=terms.officers_needed, seal=seal
     )
     checks = readiness.check_round_readiness(facts)
-    if readiness.allows_opening(checks):
+    if allows_opening(checks):
         checks += preflight.check_latest_revision(session, act, letter, lines, rule, letter_frame)
     return checks
 
@@ -177,8 +180,8 @@ def _record_opening(
 
 def _report_renamed_signers(session: Session, act: Actor, member_ids: Sequence[str]) -> None:
     """Ask staff to verify the signers and officers who changed their names while that needed no check."""
-    by_member = members.get_active_seats_by_member(session, member_ids)
-    for seat in chain(members.list_active_seats(session, None), *by_member.values()):
+    by_member = get_active_seats_by_member(session, member_ids)
+    for seat in chain(list_active_seats(session, None), *by_member.values()):
         if seat.renamed:
             request_name_verification(session, act, seat_id=seat.id)
 
@@ -227,12 +230,10 @@ def _insert_round(
     return row
 
 
-def _require_ready(checks: Sequence[readiness.CheckResult], *, accept_typed_signatories: bool) -> None:
+def _require_ready(checks: Sequence[CheckResult], *, accept_typed_signatories: bool) -> None:
     """Raise `Conflict` for the first check that blocks the round."""
-    if not readiness.allows_opening(checks):
-        raise Conflict(
-            next(check.located_message for check in checks if check.standing is readiness.Severity.stop)
-        )
+    if not allows_opening(checks):
+        raise Conflict(next(check.located_message for check in checks if check.standing is Severity.stop))
     for check in checks:
         if check.code == TYPED_SIGNATORIES and not accept_typed_signatories:
             raise Conflict(
@@ -263,13 +264,11 @@ def add_to_roll(
     if not before.accepts_answers(act.at):
         raise Conflict(msg("Signing has ended, so companies cannot be added."))
     if session.get(RollEntry, (round_id, member_id)) is not None:
-        name = LocalizedName("—", names=members.load_member(session, member_id).names)
+        name = LocalizedName("—", names=load_member(session, member_id).names)
         raise Conflict(msg("%(company)s has already been asked to sign.", company=name))
     if obstacle := find_roll_obstacles(session, letter, [member_id]).get(member_id):
         raise Conflict(obstacle)
-    campaigns.invite_members(
-        session, act, campaign_id=letter.campaign_id, member_ids=[member_id], notify=False
-    )
+    invite_members(session, act, campaign_id=letter.campaign_id, member_ids=[member_id], notify=False)
     readmit(session, letter, [member_id])
     line = replace(build_roll_lines(session, letter.campaign_id, [member_id])[0], added_at=act.at)
     lines = (*get_roll(session, round_id), line)
@@ -293,11 +292,11 @@ def find_roll_obstacles(
     session: Session, letter: drafting.LetterView, member_ids: Collection[str]
 ) -> dict[str, LazyMessage]:
     """Return the reason, by member id, for each of these members that cannot be on the letter's roll."""
-    participants = campaigns.list_participants(session, letter.campaign_id)
+    participants = list_participants(session, letter.campaign_id)
     departed_ids = {participant.member_id for participant in participants if participant.state == "left"}
     signed_ids = set(letter.supplements.signed if letter.supplements else ())
     obstacles = {}
-    for member in members.load_members(session, member_ids).values():
+    for member in load_members(session, member_ids).values():
         name = LocalizedName("—", names=member.names)
         if member.left_at is not None:
             obstacles[member.id] = msg("%(company)s is no longer a member.", company=name)

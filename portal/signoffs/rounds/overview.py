@@ -12,7 +12,7 @@ from portal.core.actor import Actor, require_permission
 from portal.core.letter.layouts import prints_lists_as_signed
 from portal.core.permissions import Permission
 from portal.notifications.outbox import SendingProgress
-from portal.signoffs import service, tally
+from portal.signoffs import tally
 from portal.signoffs.corrections.edits import UnappliedChanges, get_unapplied_changes
 from portal.signoffs.disclosure.notices import NamedMember, list_broken_promises
 from portal.signoffs.dto import ReminderView, RoundView, SignoffView
@@ -23,7 +23,7 @@ from portal.signoffs.rounds.queries import list_roll_member_ids
 from portal.signoffs.signed_works.confirmation import find_unsigned_lists
 from portal.signoffs.signed_works.snapshots import count_disputed_works
 from portal.signoffs.voiding.service import ApprovalReview, review_approvals
-from portal.works import service as works
+from portal.works.submissions.latest import get_latest_submissions
 
 
 @dataclass(frozen=True)
@@ -73,11 +73,11 @@ def get_round_overview(
     at, is_open = view.counted_at(act.at), view.accepts_answers(act.at)
     answers = tally.current_signoffs(session, view.id, at)
     can_close = is_open and progress.is_quorum_certain(session, view.id, at)
-    submissions = works.get_latest_submissions(session, view.campaign_id) if can_close else {}
+    submissions = get_latest_submissions(session, view.campaign_id) if can_close else {}
     until = tally.get_objection_deadline(session, view, act.at)
     has_details = is_open and with_details
     may_omit_works = bool(submissions) and not prints_lists_as_signed(view.frame)
-    history = service.get_reminder_history(session, view.id)
+    history = reminders.get_reminder_history(session, view.id)
     member_ids = list_roll_member_ids(session, view.id) if history else ()
     return RoundOverview(
         is_open=is_open,

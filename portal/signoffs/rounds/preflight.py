@@ -13,7 +13,7 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.document.document import Document
-from portal.drafting.readiness.checks import CheckResult
+from portal.drafting.readiness.context import CheckResult
 from portal.drafting.service import LetterView, load_revision
 from portal.signoffs.dto import RollLine
 

@@ -20,7 +20,7 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.sign_on.lifecycle import expects_supporters
 from portal.signoffs.signed_works.confirmation import find_unsigned_lists
-from portal.works import service as works
+from portal.works.submissions.latest import get_latest_submissions
 
 
 class Milestone(StrEnum):
@@ -81,9 +81,7 @@ def is_finished(session: Session, view: RoundView, at: datetime) -> bool:
     if find_checking_deadline(session, view, at):
         return False
     answers = tally.current_signoffs(session, view.id, at).values()
-    return not find_unsigned_lists(
-        session, view, answers, works.get_latest_submissions(session, view.campaign_id)
-    )
+    return not find_unsigned_lists(session, view, answers, get_latest_submissions(session, view.campaign_id))
 
 
 def can_countersign_open_round(session: Session, view: RoundView, at: datetime) -> bool:

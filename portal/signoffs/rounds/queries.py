@@ -32,10 +32,7 @@ from portal.signoffs.models import (
     Round,
     RoundState,
 )
-from portal.signoffs.quorum.evaluation import (
-    describe_quorum_rule,
-    list_named_members,
-)
+from portal.signoffs.quorum.rules import describe_quorum_rule, list_named_members
 
 
 def get_round_row(session: Session, round_id: str) -> Round:

@@ -9,17 +9,8 @@ from typing import Final
 
 from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
-from portal.drafting.readiness.checks import CheckResult, Severity, allows_opening
-from portal.signoffs.quorum.evaluation import LocalizedName, join_clauses
-
-__all__ = [
-    "CheckResult",
-    "RollFacts",
-    "RoundReadinessFacts",
-    "Severity",
-    "allows_opening",
-    "check_round_readiness",
-]
+from portal.drafting.readiness.context import CheckResult, Severity
+from portal.signoffs.quorum.rules import LocalizedName, join_clauses
 
 MIN_ROUND_DURATION: Final = timedelta(hours=1)
 """The minimum length of a round. Anything shorter is a mistake, usually in the time zone."""

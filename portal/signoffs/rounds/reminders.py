@@ -24,10 +24,13 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission, Role
 from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
-from portal.identity import service as identity
 from portal.identity.login.emailed_codes import MAX_WRONG_CODES
-from portal.members import service as members
+from portal.identity.people.service import find_person, get_people
+from portal.members.dto import SeatView
 from portal.members.registry.membership import list_former_ids
+from portal.members.registry.service import find_association
+from portal.members.seats.service import get_active_seats_by_member
+from portal.members.setup.settings import get_max_vote_reminders, get_vote_reminder_days
 from portal.signoffs import emails, tally, vote_groups
 from portal.signoffs.corrections.amendment_rules import AnswerValidity
 from portal.signoffs.dto import ReminderView, RoundView
@@ -121,7 +124,7 @@ def _query_reminders(round_id: str) -> sa.Select[Reminder]:
 def get_reminder_history(session: Session, round_id: str) -> Mapping[str, tuple[ReminderView, ...]]:
     """Return the round's reminders by member id, oldest first."""
     rows = _query_reminders(session, round_id)
-    people = identity.get_people(session, {row.person_id for row in rows if row.person_id})
+    people = get_people(session, {row.person_id for row in rows if row.person_id})
     by_member: dict[str, list[ReminderView]] = {}
     for row in rows:
         sender = people[row.person_id].name if row.person_id else None
@@ -205,7 +208,7 @@ def _load_reminder_state(session: Session, at: datetime, row: Round) -> _Reminde
 
 def _load_schedule(session: Session, row: Round) -> _ReminderState:
     """Return the part of the state that is the same for all members."""
-    association = members.find_association(session, None)
+    association = find_association(session, None)
     settings = association.settings if association else {}
     deadline_changes = get_deadline_extensions(session, [row.id]).get(row.id, ())
     view = build_round_view(session, row)
@@ -217,10 +220,8 @@ def _load_schedule(session: Session, row: Round) -> _ReminderState:
         view=view,
         missing=(),
         sent={},
-        days=()
-        if reopenings and not reopenings[-1].is_announced
-        else members.get_vote_reminder_days(settings),
-        limit=members.get_max_vote_reminders(settings),
+        days=() if reopenings and not reopenings[-1].is_announced else get_vote_reminder_days(settings),
+        limit=get_max_vote_reminders(settings),
         notified_at=changed_at,
     )
 
@@ -312,7 +313,7 @@ def _get_skip_reason(state: _ReminderState, member_id: str, at: datetime, *, man
 
 def _find_recipients(
     session: Session, act: Actor, state: _ReminderState, member_ids: Collection[str]
-) -> dict[str, list[members.SeatView] | None]:
+) -> dict[str, list[SeatView] | None]:
     """Return each member's signatories, or else its managers. Those with neither, or that left, are omitted.
 
     The value is None for a member with a signature request: only its signer is reminded, with a link,
@@ -324,14 +325,14 @@ def _find_recipients(
         *state.supporter_ids,
     }
     able = requested.difference(list_former_ids(session), map_obstacles(session, round_id))
-    recipients: dict[str, list[members.SeatView] | None] = dict.fromkeys(able)
-    for member_id, seats in members.get_active_seats_by_member(session, set(member_ids) - requested).items():
+    recipients: dict[str, list[SeatView] | None] = dict.fromkeys(able)
+    for member_id, seats in get_active_seats_by_member(session, set(member_ids) - requested).items():
         if people := choose_signing_users(seats):
             recipients[member_id] = people
     return recipients
 
 
-def choose_signing_users(seats: Sequence[members.SeatView]) -> list[members.SeatView]:
+def choose_signing_users(seats: Sequence[SeatView]) -> list[SeatView]:
     """Return the signatories among a member's users or, if it has none, the managers."""
     signatories = [seat for seat in seats if Role.signatory in seat.roles]
     return signatories or [seat for seat in seats if Role.manager in seat.roles]
@@ -341,7 +342,7 @@ def _send_batch(
     session: Session,
     act: Actor,
     state: _ReminderState,
-    people: Mapping[str, Sequence[members.SeatView] | None],
+    people: Mapping[str, Sequence[SeatView] | None],
     message: str = "",
 ) -> int:
     """Remind the members and return how many. Requires the round's lock."""
@@ -486,7 +487,7 @@ def _lock_signer(session: Session, stage: Stage, member_id: str) -> SignatureReq
         raise Conflict(msg("Nothing was sent, because this company has left the association."))
     current = dispatch.lock_current(session, stage.letter_id, [member_id])
     row = next((row for row in reversed(current) if not row.for_works), None)
-    if row and (person := identity.find_person(session, row.email)) and person.disabled:
+    if row and (person := find_person(session, row.email)) and person.disabled:
         raise Conflict(msg("Nothing was sent, because the signer’s account is disabled. Change the signer."))
     return row
 

@@ -11,7 +11,7 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
 from portal.core.state_machine import transition
-from portal.members import service as members
+from portal.members.registry.service import include_merge_targets
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import (
@@ -93,7 +93,7 @@ def release_cancelled_round(
         act,
         template="signoffs/sent_back",
         round_=view,
-        member_ids=members.include_merge_targets(session, _list_returned_ids(session, view)),
+        member_ids=include_merge_targets(session, _list_returned_ids(session, view)),
         context={"quorum_lost": False, "void_reference": reference},
     )
 

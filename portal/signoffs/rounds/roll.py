@@ -11,6 +11,7 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import list_declined_members, list_excluded_members
+from portal.campaigns.participation import list_participants
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
@@ -18,19 +19,21 @@ from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.readiness import service as readiness
 from portal.drafting.sent_drafts import map_last_drafts
-from portal.members import service as members
 from portal.members.invitations.officers import list_invited_officers
 from portal.members.registry.membership import list_former_ids
+from portal.members.registry.service import roll_members
+from portal.members.seats.service import get_active_seats_by_member, list_active_seats
 from portal.signoffs import tally
 from portal.signoffs.dto import RollLine
 from portal.signoffs.models import Round, RoundState
-from portal.signoffs.quorum.evaluation import VoteChoice, bind_members, evaluate_quorum, parse_rule
-from portal.signoffs.quorum.rules import NO_MINIMUM
+from portal.signoffs.quorum.evaluation import VoteChoice, evaluate_quorum
+from portal.signoffs.quorum.rules import NO_MINIMUM, bind_members, parse_rule
 from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.rounds import frame, separation_of_duties
 from portal.signoffs.rounds.queries import find_carried_round, get_roll, list_letter_rounds
 from portal.signoffs.rounds.readiness import RollFacts, RoundReadinessFacts, SealFacts
-from portal.works import service as works
+from portal.works.dto import SubmissionView
+from portal.works.submissions.latest import get_latest_submissions, get_latest_submissions_for
 
 Rule = str | Mapping[str, Any]
 
@@ -53,7 +56,7 @@ def build_roll(
     signed = set(letter.supplements.signed if letter.supplements else ())
     participant_ids = {
         participant.member_id
-        for participant in campaigns.list_participants(session, letter.campaign_id)
+        for participant in list_participants(session, letter.campaign_id)
         if participant.state in states
     }
     participant_ids -= list_excluded_members(session, letter.campaign_id, letter.number)
@@ -73,7 +76,7 @@ def build_reachable_roll(
     staying = {*listed_ids, *(list_last_asked(session, letter) - letter.unticked)}
     lines = build_roll(session, letter, include_invited=True, also=staying)
     others = set() if letter.supplements else {line.member_id for line in lines} - staying
-    seats = members.get_active_seats_by_member(session, others)
+    seats = get_active_seats_by_member(session, others)
     reachable = {*staying, *seats, *list_letter_signers(session, letter.id, others)}
     return tuple(line for line in lines if line.member_id in reachable)
 
@@ -91,7 +94,7 @@ def list_last_asked(session: Session, letter: drafting.LetterView) -> set[str]:
     asked.update(line.member_id for line in (get_roll(session, last.id) if last else ()))
     if letter.supplements:
         asked -= list_declined_members(session, letter.campaign_id)
-    participants = campaigns.list_participants(session, letter.campaign_id)
+    participants = list_participants(session, letter.campaign_id)
     return asked.intersection(one.member_id for one in participants if one.state != "left") - {
         *letter.dropped
     }
@@ -100,9 +103,9 @@ def list_last_asked(session: Session, letter: drafting.LetterView) -> set[str]:
 def build_roll_lines(session: Session, campaign_id: str, member_ids: Iterable[str]) -> tuple[RollLine, ...]:
     """Return a roll line for each member, with its latest works submission."""
     member_ids = tuple(member_ids)
-    submissions = works.get_latest_submissions_for(session, campaign_id, member_ids)
+    submissions = get_latest_submissions_for(session, campaign_id, member_ids)
     lines = []
-    for member in members.roll_members(session, member_ids):
+    for member in roll_members(session, member_ids):
         submission = submissions.get(member.member_id)
         if submission is not None and submission.state == "returned":
             submission = None
@@ -163,14 +166,12 @@ def collect_readiness_facts(
         rule, tally.build_voters(lines, {}), {line.member_id: VoteChoice.approve for line in lines}
     )
     coalition = frame.resolve_letter_coalition(session, letter, lines)
-    signatories = members.get_active_seats_by_member(
-        session, (line.member_id for line in lines), Role.signatory
-    )
-    officers = {seat.person_id for seat in members.list_active_seats(session, None, Role.officer)}
+    signatories = get_active_seats_by_member(session, (line.member_id for line in lines), Role.signatory)
+    officers = {seat.person_id for seat in list_active_seats(session, None, Role.officer)}
     is_standard = campaigns.get_campaign_assurance(session, letter.campaign_id) is Assurance.standard
     invited = sum(not offer.expired(act.at) for offer in list_invited_officers(session)) if is_standard else 0
     campaign = campaigns.get_campaign(session, act, letter.campaign_id)
-    submissions = works.get_latest_submissions(session, letter.campaign_id)
+    submissions = get_latest_submissions(session, letter.campaign_id)
     return RoundReadinessFacts(
         at=act.at,
         deadline=deadline,
@@ -205,7 +206,7 @@ def collect_readiness_facts(
 
 
 def _collect_member_facts(
-    line: RollLine, submission: works.SubmissionView | None, has_signatory: bool
+    line: RollLine, submission: SubmissionView | None, has_signatory: bool
 ) -> RollFacts:
     return RollFacts(
         names=line.names,

@@ -15,7 +15,7 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting import service as drafting
-from portal.members import service as members
+from portal.members.registry.service import find_association
 from portal.signoffs.corrections.models import Amendment
 from portal.signoffs.models import DeadlineChange, Reopening, Reservation, Round, Signoff
 from portal.signoffs.offline.models import OfflineAnswer, OfflineAnswerOutcome
@@ -44,7 +44,7 @@ def filter_eligible_officers(
 
 
 def _is_enabled(session: Session, act: Actor) -> bool:
-    association = members.find_association(session, act)
+    association = find_association(session, act)
     return association is not None and bool(association.settings.get("officers_apart"))
 
 

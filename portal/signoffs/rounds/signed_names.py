@@ -15,8 +15,8 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.members import service as members
 from portal.members.dto import original_language
+from portal.members.registry.service import load_members
 from portal.signoffs.dto import RollLine, SignoffView
 from portal.signoffs.models import SignedName
 from portal.signoffs.rounds.queries import get_roll
@@ -24,7 +24,7 @@ from portal.signoffs.rounds.queries import get_roll
 
 def apply_current_names(session: Session, lines: Sequence[RollLine]) -> tuple[RollLine, ...]:
     """Return *lines* with the names and readings in the member list. Supporters keep theirs."""
-    current = members.load_members(session, [line.member_id for line in lines if not line.is_supporter])
+    current = load_members(session, [line.member_id for line in lines if not line.is_supporter])
     return tuple(
         replace(
             line,

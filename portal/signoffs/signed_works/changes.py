@@ -22,7 +22,13 @@ from portal.signoffs.quorum.evaluation import evaluate_quorum
 from portal.signoffs.rounds.queries import build_round_view, get_roll, get_round_row
 from portal.signoffs.signed_works import snapshots
 from portal.signoffs.signed_works.entries import get_signatures, require_entries_seen
-from portal.works import service as works
+from portal.works.claims.restrictions import (
+    Restrictions,
+    list_removed_numbers,
+    merge_restrictions,
+    serialize_restrictions,
+)
+from portal.works.submissions.service import load_submission_rows
 
 LETTER_CHANGED_MESSAGE: Final = msg(
     "A company has withdrawn its signature or removed works. Review the changes and try again."
@@ -57,7 +63,7 @@ class LetterChanges:
 @dataclass(frozen=True)
 class _LetterState:
     approvals: Mapping[str, str | None]
-    restrictions: works.Restrictions
+    restrictions: Restrictions
 
 
 def get_letter_changes(session: Session, round_id: str, at: datetime) -> LetterChanges:
@@ -75,7 +81,7 @@ def get_letter_changes(session: Session, round_id: str, at: datetime) -> LetterC
     states: list[_LetterState] = []
     for snapshot in stored:
         earlier = states[-1].restrictions if states else {}
-        merged = works.merge_restrictions(earlier, snapshot.basis.restrictions)
+        merged = merge_restrictions(earlier, snapshot.basis.restrictions)
         states.append(_LetterState(snapshot.approvals, merged))
     states.append(current)
     changes = {
@@ -88,7 +94,7 @@ def get_letter_changes(session: Session, round_id: str, at: datetime) -> LetterC
         changes.get(SnapshotEvent.closed, ()),
         changes.get(SnapshotEvent.countersigned, ()),
         _lacks_works(session, row, current.restrictions, at),
-        digest_of([current.approvals, works.serialize_restrictions(current.restrictions)]),
+        digest_of([current.approvals, serialize_restrictions(current.restrictions)]),
     )
 
 
@@ -103,13 +109,13 @@ def _compare(
             continue
         submission_id = before.approvals[line.member_id] or ""
         old, new = before.restrictions.get(submission_id, {}), after.restrictions.get(submission_id, {})
-        already_removed = works.list_removed_numbers(before.restrictions, submission_id)
+        already_removed = list_removed_numbers(before.restrictions, submission_id)
         changed = [
             number for number in sorted(new.keys() - already_removed) if new[number] != old.get(number)
         ]
         if changed:
-            titles = works.load_submission_rows(session, submission_id).fields["title"]
-            removed = works.list_removed_numbers(after.restrictions, submission_id)
+            titles = load_submission_rows(session, submission_id).fields["title"]
+            removed = list_removed_numbers(after.restrictions, submission_id)
             yield MemberChange(
                 line.names,
                 withdrew=False,
@@ -119,11 +125,11 @@ def _compare(
             )
 
 
-def _lacks_works(session: Session, row: Round, restrictions: works.Restrictions, at: datetime) -> bool:
+def _lacks_works(session: Session, row: Round, restrictions: Restrictions, at: datetime) -> bool:
     remaining = {
         member_id: replace(
             signoff,
-            works=signoff.works - len(works.list_removed_numbers(restrictions, signoff.submission_id)),
+            works=signoff.works - len(list_removed_numbers(restrictions, signoff.submission_id)),
         )
         for member_id, signoff in tally.current_signoffs(session, row.id, at).items()
     }

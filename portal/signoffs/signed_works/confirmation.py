@@ -16,9 +16,10 @@ from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.rounds.frame import has_schedule
 from portal.signoffs.rounds.queries import list_unissued_rounds
 from portal.signoffs.signed_works.missing_titles import find_missing_titles
-from portal.works import service as works
+from portal.works.dto import SubmissionView
 from portal.works.lists.service import list_waiting_member_ids
-from portal.works.submissions.latest import mark_reopened
+from portal.works.models import ListState
+from portal.works.submissions.latest import get_latest_submissions_for, mark_reopened
 from portal.works.submissions.removal import is_covered
 
 
@@ -26,8 +27,8 @@ def find_unsigned_lists(
     session: Session,
     view: RoundView,
     signoffs: Iterable[SignoffView],
-    submissions: Mapping[str, works.SubmissionView] | None = None,
-) -> dict[str, works.SubmissionView | None]:
+    submissions: Mapping[str, SubmissionView] | None = None,
+) -> dict[str, SubmissionView | None]:
     """Return, by member id, the current submissions that differ from what these approvals cover.
 
     A list that its member reopened is included once the letter would lack a title. One that staff returned is
@@ -40,14 +41,14 @@ def find_unsigned_lists(
     if not signed or not has_schedule(view.frame):
         return {}
     if submissions is None:
-        submissions = works.get_latest_submissions_for(session, view.campaign_id, signed)
+        submissions = get_latest_submissions_for(session, view.campaign_id, signed)
     waiting = find_waiting_signers(session, view, signed.values())
-    unsigned: dict[str, works.SubmissionView | None] = dict.fromkeys(waiting)
+    unsigned: dict[str, SubmissionView | None] = dict.fromkeys(waiting)
     for member_id, latest in mark_reopened(session, submissions).items():
-        if member_id not in signed or latest.state is works.ListState.returned:
+        if member_id not in signed or latest.state is ListState.returned:
             continue
         signoff = signed[member_id]
-        if latest.state is works.ListState.draft:
+        if latest.state is ListState.draft:
             missing = find_missing_titles(session, view.id, view.campaign_id, [signoff])
             has_changed = any(titles.unsigned or titles.removed for titles in missing.values())
         else:

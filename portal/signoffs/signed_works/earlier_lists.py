@@ -9,6 +9,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import get_participant
 from portal.core.actor import Actor, require_permission
 from portal.core.assurance import Assurance
 from portal.core.digest import digest_of
@@ -22,8 +23,11 @@ from portal.signoffs.requests.case import get_case_stages
 from portal.signoffs.requests.former_signers import get_case_roles
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_case
 from portal.signoffs.signed_works.listing_limits import find_reuse_limit
-from portal.works import service as works
+from portal.works.dto import SubmissionView
+from portal.works.fields.work import WorkListing, WorkRow
+from portal.works.lists.service import get_works_list
 from portal.works.submissions import reuse
+from portal.works.submissions.service import submit_list
 
 _MAX_SHORT_LIST = 30
 _CHANGED_MESSAGE = msg("The earlier list has changed or is no longer available.")
@@ -38,18 +42,18 @@ class EarlierList:
     ``short_list`` has the works by key, if they are few enough to be chosen one by one.
     """
 
-    submission: works.SubmissionView
-    limit: works.WorkListing
+    submission: SubmissionView
+    limit: WorkListing
     replaces: bool
     was_chosen: bool
-    short_list: Mapping[str, works.WorkRow] = field(default_factory=dict, compare=False)
+    short_list: Mapping[str, WorkRow] = field(default_factory=dict, compare=False)
 
     @property
     def is_suggested(self) -> bool:
         """Whether the list may be preselected: it is shown whole, and was signed for without a limit."""
-        return bool(self.short_list) and self.was_chosen and self.limit is works.WorkListing.public
+        return bool(self.short_list) and self.was_chosen and self.limit is WorkListing.public
 
-    def load_works(self, session: Session) -> list[works.WorkRow]:
+    def load_works(self, session: Session) -> list[WorkRow]:
         """Return the works. ``limit`` applies to those without a consent."""
         return reuse.load_reusable_works(session, self.submission, self.limit)
 
@@ -64,13 +68,13 @@ def find_earlier_list(
         return None
     limit = find_reuse_limit(session, member_id, last.campaign_id)
     replaces = reuse.has_own_list(session, campaign_id, member_id)
-    listing = limit or works.WorkListing.public
+    listing = limit or WorkListing.public
     rows = reuse.load_reusable_works(session, last, listing) if last.count <= _MAX_SHORT_LIST else []
     short_list = {f"reuse_{number}_{digest_of(row.title)[-12:]}": row for number, row in enumerate(rows)}
     return EarlierList(last, listing, replaces, was_chosen=limit is not None, short_list=short_list)
 
 
-def _may_read(session: Session, act: Actor, earlier: works.SubmissionView) -> bool:
+def _may_read(session: Session, act: Actor, earlier: SubmissionView) -> bool:
     """Return True for staff, the company's own users, and the address that is still its signer in that case.
 
     A signer who was replaced or erased there does not count, nor does a colleague who only uploaded the list.
@@ -131,7 +135,7 @@ def copy_earlier_list(
     reuse.fill_list(session, act, campaign_id, member_id, rows, earlier.limit)
     if not submit:
         return None
-    return works.submit_list(
+    return submit_list(
         session, act, campaign_id=campaign_id, member_id=member_id, consent=earlier.limit
     ).digest
 
@@ -142,9 +146,9 @@ def provide_list(
     *,
     campaign_id: str,
     member_id: str,
-    rows: Iterable[works.WorkRow] = (),
+    rows: Iterable[WorkRow] = (),
     earlier_id: str = "",
-) -> works.SubmissionView:
+) -> SubmissionView:
     """Submit, as staff, *rows* or the earlier list *earlier_id*. Only a later signature puts it in a letter.
 
     Raises `Conflict` if the company has a list of its own, does not take part or can no longer sign.
@@ -153,13 +157,13 @@ def provide_list(
     campaigns.lock_campaign(session, campaign_id)
     stages = get_case_stages(session, campaign_id, member_id).values()
     is_closed = bool(stages) and not any(stage.is_open(act.at) for stage in stages)
-    if campaigns.get_participant(session, campaign_id, member_id).state in {"declined", "left"} or is_closed:
+    if get_participant(session, campaign_id, member_id).state in {"declined", "left"} or is_closed:
         raise Conflict(
             msg("A list cannot be added, because signing has closed or the company is not taking part.")
         )
     # A first list has no limit of its own, so that the signer's listing choice decides.
-    current = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
-    limit = current.consent if current.submission else works.WorkListing.public
+    current = get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
+    limit = current.consent if current.submission else WorkListing.public
     if earlier_id:
         earlier = _get_shown_list(session, act, campaign_id, member_id, earlier_id)
         rows, limit = earlier.load_works(session), earlier.limit

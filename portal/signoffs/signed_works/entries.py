@@ -30,7 +30,9 @@ from portal.signoffs.rounds.signed_names import get_signed_roll
 from portal.signoffs.sign_on.entries import restrict_entries
 from portal.signoffs.signed_works import snapshots
 from portal.signoffs.signed_works.returned_lists import list_inclusions, list_optional_ids
-from portal.works.service import ScheduleRow, list_removed_numbers, load_submission_rows
+from portal.works.claims.restrictions import list_removed_numbers
+from portal.works.dto import ScheduleRow
+from portal.works.submissions.service import load_submission_rows
 
 _DIGEST_LENGTH: Final = 24
 _SHOWN_TITLES: Final = 5

@@ -9,13 +9,14 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.core.permissions import Permission
-from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
+from portal.identity.people.service import get_people
 from portal.signoffs.dto import RoundView
 from portal.signoffs.requests.models import SignatureRequest, is_for_case
 from portal.signoffs.rounds.frame import has_schedule
+from portal.works.dto import ListView, SubmissionView
 from portal.works.lists.service import get_works_list, read_list
-from portal.works.service import ListView, SubmissionView, get_latest_submission
+from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.summary import load_first_titles
 
 _MAX_TITLES: Final = 10
@@ -61,7 +62,7 @@ def list_receipt_titles(session: Session, submission_id: str | None) -> list[str
 
 def _get_name(session: Session, submission: SubmissionView, person_id: str) -> str:
     """Prefer the name on the company's request, because people who share an address share its account."""
-    person = identity.get_people(session, [person_id])[person_id]
+    person = get_people(session, [person_id])[person_id]
     query = sa.select(SignatureRequest.name).where(
         is_for_case(submission.campaign_id),
         SignatureRequest.member_id == submission.member_id,

@@ -14,10 +14,11 @@ from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.consents import fit_consents
 from portal.signoffs.models import Round, Signoff
 from portal.signoffs.requests.models import LETTERS
-from portal.works import service as works
+from portal.works.fields.work import WorkListing
+from portal.works.submissions.service import count_works_by_consent
 
 
-def find_reuse_limit(session: Session, member_id: str, source_id: str) -> works.WorkListing | None:
+def find_reuse_limit(session: Session, member_id: str, source_id: str) -> WorkListing | None:
     """Return the limit for a list from the case *source_id*, or None if the company has never chosen one.
 
     It is the narrowest of the choices in that case, the last list that the company signed in any case, and
@@ -35,27 +36,27 @@ def find_reuse_limit(session: Session, member_id: str, source_id: str) -> works.
         choices = find_earlier_choices(session, answer.campaign_id, {member_id: ""}).get(member_id, {})
         limits += _list_limits(choices)
         if answer.submission_id and "listing" in choices:  # A voided signature leaves no public choice.
-            limits += list(works.count_works_by_consent(session, answer.submission_id))[:1]  # The widest.
+            limits += list(count_works_by_consent(session, answer.submission_id))[:1]  # The widest.
             break
     return _get_narrowest(*limits) if limits else None
 
 
 def count_listed_works(
-    counts: Mapping[works.WorkListing, int], consents: Mapping[str, Any], addressee: Mapping[str, Any]
-) -> Counter[works.WorkListing]:
+    counts: Mapping[WorkListing, int], consents: Mapping[str, Any], addressee: Mapping[str, Any]
+) -> Counter[WorkListing]:
     """Regroup *counts* by where the works may appear, given a signature's *consents* and the letter."""
-    listed = Counter[works.WorkListing]()
+    listed = Counter[WorkListing]()
     for listing, number in counts.items():
         narrowest = _get_narrowest(listing, *_list_limits(consents))
         listed[fit_consents({"listing": narrowest}, addressee)["listing"]] += number
     return listed
 
 
-def _list_limits(consents: Mapping[str, Any]) -> list[works.WorkListing]:
+def _list_limits(consents: Mapping[str, Any]) -> list[WorkListing]:
     """Return the limits that consents set. Works are never listed more widely than the company's name."""
     by_naming = {"addressee": "addressee", "unnamed": "withheld"}.get(consents.get("naming", ""))
-    return [works.WorkListing(limit) for limit in (consents.get("listing"), by_naming) if limit]
+    return [WorkListing(limit) for limit in (consents.get("listing"), by_naming) if limit]
 
 
-def _get_narrowest(*listings: works.WorkListing) -> works.WorkListing:
-    return max(listings, key=list(works.WorkListing).index)
+def _get_narrowest(*listings: WorkListing) -> WorkListing:
+    return max(listings, key=list(WorkListing).index)

@@ -15,8 +15,10 @@ from portal.campaigns.service import CampaignView
 from portal.core.letter.list_annex import CURRENT_METHOD
 from portal.signoffs.dto import RoundView
 from portal.signoffs.rounds.queries import get_round_row
-from portal.works import service as works
+from portal.works.dto import SubmissionView
+from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.published_lists import service as published_lists
+from portal.works.submissions.service import load_submission_rows
 
 
 def describe_current_list(session: Session, campaign: CampaignView) -> dict[str, Any] | None:
@@ -36,9 +38,7 @@ def describe_current_list(session: Session, campaign: CampaignView) -> dict[str,
     }
 
 
-def load_marks(
-    session: Session, round_id: str, only: str | None = None
-) -> Callable[[str, works.WorkRow], bool]:
+def load_marks(session: Session, round_id: str, only: str | None = None) -> Callable[[str, WorkRow], bool]:
     """Return a test of whether a member's work is marked. The round must cite a list.
 
     With *only*, the test knows the works of just the member with that id.
@@ -48,13 +48,13 @@ def load_marks(
     return lambda member_id, work: published_lists.get_fingerprint(work) in counted.get(member_id, ())
 
 
-def list_marked_titles(session: Session, view: RoundView, submission: works.SubmissionView) -> list[str]:
+def list_marked_titles(session: Session, view: RoundView, submission: SubmissionView) -> list[str]:
     """Return the titles of the submission's works that would be marked. Withheld works are left out."""
     if "published_list" not in view.frame:
         return []
     is_marked = load_marks(session, view.id, only=submission.member_id)
     return [
         work.title
-        for work in works.load_submission_rows(session, submission.id)
-        if work.consent is not works.WorkListing.withheld and is_marked(submission.member_id, work)
+        for work in load_submission_rows(session, submission.id)
+        if work.consent is not WorkListing.withheld and is_marked(submission.member_id, work)
     ]

@@ -12,10 +12,13 @@ from portal.signoffs.dto import SignoffView
 from portal.signoffs.rounds.queries import get_round_row
 from portal.signoffs.signed_works.returned_lists import find_omissions
 from portal.signoffs.signed_works.snapshots import get_restrictions, get_signed_submissions, list_snapshots
-from portal.works import service as works
+from portal.works.claims.restrictions import list_removed_numbers, merge_restrictions
 from portal.works.lists.service import read_list
+from portal.works.models import ListState
 from portal.works.repository import load_draft_works
+from portal.works.submissions.latest import get_latest_submissions
 from portal.works.submissions.removal import count_staff_removals, is_covered
+from portal.works.submissions.service import load_submission_rows
 
 
 @dataclass(frozen=True)
@@ -41,19 +44,19 @@ def find_missing_titles(
     session: Session, round_id: str, campaign_id: str, signoffs: Iterable[SignoffView]
 ) -> dict[str, MissingTitles]:
     """Return the missing titles of each approving company that has any, by ID. The caller checks access."""
-    submissions, missing = works.get_latest_submissions(session, campaign_id), {}
+    submissions, missing = get_latest_submissions(session, campaign_id), {}
     for signoff in signoffs:
         latest = submissions.get(signoff.member_id)
         if not (latest and signoff.approves):
             continue
-        is_draft = latest.state is works.ListState.returned
+        is_draft = latest.state is ListState.returned
         if is_draft and (draft := read_list(session, campaign_id, signoff.member_id)):
             current = load_draft_works(session, draft.id)[1]
         elif latest.id != signoff.submission_id:
-            current = works.load_submission_rows(session, latest.id)
+            current = load_submission_rows(session, latest.id)
         else:
             continue
-        signed = works.load_submission_rows(session, signoff.submission_id or "").fields["title"]
+        signed = load_submission_rows(session, signoff.submission_id or "").fields["title"]
         unsigned = list((Counter(current.fields["title"]) - Counter(signed)).elements())
         removed = Counter(signed[number - 1] for number in _list_removed(session, round_id, signoff))
         by_staff = (
@@ -81,7 +84,7 @@ def _list_removed(session: Session, round_id: str, signoff: SignoffView) -> list
         session, round_id
     ).frozen_at:  # Today's list may have changed since the letter was fixed.
         snapshots = list_snapshots(session, round_id)
-        restrictions = works.merge_restrictions(*(snapshot.basis.restrictions for snapshot in snapshots))
+        restrictions = merge_restrictions(*(snapshot.basis.restrictions for snapshot in snapshots))
     else:
         restrictions = get_restrictions(session, round_id, get_signed_submissions([signoff]).values())
-    return sorted(works.list_removed_numbers(restrictions, signoff.submission_id))
+    return sorted(list_removed_numbers(restrictions, signoff.submission_id))

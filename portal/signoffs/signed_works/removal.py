@@ -21,7 +21,7 @@ from portal.signoffs.models import Round, RoundState
 from portal.signoffs.quorum.evaluation import counts_works
 from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.signed_works.changes import get_letter_changes
-from portal.works.service import WorkRow
+from portal.works.fields.work import WorkRow
 from portal.works.submissions.removal import shorten_list
 
 _MAX_EMAILED_TITLES: Final = 1_000

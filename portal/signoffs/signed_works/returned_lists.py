@@ -12,9 +12,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.signoffs.models import Countersignature, RoundSnapshot, SnapshotEvent
-from portal.works import service as works
-from portal.works.claims.restrictions import REMOVED
+from portal.works.claims.restrictions import REMOVED, Restrictions
 from portal.works.submissions.latest import list_returned_submission_ids
+from portal.works.submissions.service import load_submission_rows
 
 
 @db.cached_query
@@ -44,12 +44,12 @@ def list_optional_ids(session: Session, round_id: str, submission_ids: Collectio
     return frozenset() if returned and keeps_returned_lists(session, round_id) else returned
 
 
-def find_omissions(session: Session, round_id: str, submission_ids: Collection[str]) -> works.Restrictions:
+def find_omissions(session: Session, round_id: str, submission_ids: Collection[str]) -> Restrictions:
     """Return restrictions that remove every work of the returned lists that the letter leaves out."""
     returned = list_optional_ids(session, round_id, submission_ids)
     if returned and (inclusions := list_inclusions(session, round_id)):
         returned -= frozenset.intersection(*inclusions)
     return {
-        key: dict.fromkeys(range(1, len(works.load_submission_rows(session, key)) + 1), frozenset({REMOVED}))
+        key: dict.fromkeys(range(1, len(load_submission_rows(session, key)) + 1), frozenset({REMOVED}))
         for key in returned
     }

@@ -26,12 +26,14 @@ from portal.signoffs.models import Round
 from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.signed_works.earlier_lists import copy_earlier_list
 from portal.signoffs.signed_works.typed_titles import split_quoted_titles, strip_list_markers
-from portal.works import service as works
+from portal.works.dto import ListView
 from portal.works.fields.columns import WorkField
 from portal.works.fields.validation import WorkColumns, parse_work_columns
+from portal.works.fields.work import WorkRow
 from portal.works.lists import service as lists
 from portal.works.lists.earlier_restrictions import inherit_listings
 from portal.works.lists.signed import explain_list_lock
+from portal.works.submissions.service import submit_list
 
 
 class UnseenListError(StaleDataError):
@@ -66,7 +68,7 @@ class ListEntry:
     remarks: str = ""
 
 
-def parse_titles(text: str) -> list[works.WorkRow]:
+def parse_titles(text: str) -> list[WorkRow]:
     """Return a work for each distinct title. Raises `ValidationError` for a line that cannot be one."""
     return list({_normalize_title(row.title): row for row in _parse_lines(text)}.values())
 
@@ -107,7 +109,7 @@ def _normalize_title(title: str) -> tuple[str, ...]:
     return tuple(split_quoted_titles(unicodedata.normalize("NFKC", title)))
 
 
-def is_submitted_by_signing(saved: works.ListView) -> bool:
+def is_submitted_by_signing(saved: ListView) -> bool:
     """Return True for a list that is ready. One that was returned or has errors must be corrected first."""
     return saved.state == "draft" and saved.count > 0 and not saved.to_mend
 
@@ -130,7 +132,7 @@ def submit_entry(session: Session, act: Actor, *, round_id: str, entry: ListEntr
         raise UnseenListError
     join_letter(session, act, letter_id=stage.letter_id)  # Locks the roll entry.
     lists.lock_or_create_list(session, act, campaign_id, member_id)
-    saved = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
+    saved = lists.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
     submission = saved.submission if saved.is_submitted else None
     if submission and not rows:
         return None  # The sign-off itself checks that this submission was shown.
@@ -143,7 +145,7 @@ def submit_entry(session: Session, act: Actor, *, round_id: str, entry: ListEntr
             submit=False,
             without=entry.earlier_left_out,
         )
-        saved = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
+        saved = lists.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
         consent = saved.consent
     elif saved.count and entry.shown != (submission.digest if submission else str(saved.version)):
         raise UnseenListError
@@ -151,9 +153,7 @@ def submit_entry(session: Session, act: Actor, *, round_id: str, entry: ListEntr
         consent = get_default_listing(session, saved)
     if not (rows and _add_works(session, act, saved, rows)) and not is_submitted_by_signing(saved):
         return None
-    return works.submit_list(
-        session, act, campaign_id=campaign_id, member_id=member_id, consent=consent
-    ).digest
+    return submit_list(session, act, campaign_id=campaign_id, member_id=member_id, consent=consent).digest
 
 
 def send_remarks(session: Session, act: Actor, *, round_id: str, text: str) -> None:
@@ -164,7 +164,7 @@ def send_remarks(session: Session, act: Actor, *, round_id: str, text: str) -> N
         comment_on_letter(session, act, revision_id=revision.id, language=language, place=("", ""), text=text)
 
 
-def _omits_earlier_works(session: Session, act: Actor, round_id: str, rows: Sequence[works.WorkRow]) -> bool:
+def _omits_earlier_works(session: Session, act: Actor, round_id: str, rows: Sequence[WorkRow]) -> bool:
     """Return True if the signer could reuse a list that has a title which is not among *rows*."""
     view = build_round_view(session, session.get_one(Round, round_id))
     earlier = find_list_to_offer(session, act, view, act.member_id or "")
@@ -174,20 +174,20 @@ def _omits_earlier_works(session: Session, act: Actor, round_id: str, rows: Sequ
     return any(_normalize_title(row.title) not in typed for row in earlier.load_works(session))
 
 
-def _add_works(session: Session, act: Actor, saved: works.ListView, rows: Sequence[works.WorkRow]) -> bool:
+def _add_works(session: Session, act: Actor, saved: ListView, rows: Sequence[WorkRow]) -> bool:
     """Add the titles that the list lacks. Return False if none."""
     campaign_id, member_id = saved.campaign_id, saved.member_id
     draft = lists.get_draft_works(session, act, campaign_id=campaign_id, member_id=member_id)
     new = select_new_works(session, campaign_id, member_id, rows, draft.fields["title"])
     if new:
         lists.reopen_list(session, act, campaign_id=campaign_id, member_id=member_id)
-        works.replace_rows(session, act, campaign_id=campaign_id, member_id=member_id, rows=new, add=True)
+        lists.replace_rows(session, act, campaign_id=campaign_id, member_id=member_id, rows=new, add=True)
     return bool(new)
 
 
 def select_new_works(
-    session: Session, campaign_id: str, member_id: str, rows: Sequence[works.WorkRow], titles: Sequence[str]
-) -> list[works.WorkRow]:
+    session: Session, campaign_id: str, member_id: str, rows: Sequence[WorkRow], titles: Sequence[str]
+) -> list[WorkRow]:
     """Return the *rows* that are not among *titles*, with any restriction that they last had."""
     listed = {part for title in titles for part in _normalize_title(title)}
     consents = inherit_listings(session, campaign_id, member_id, WorkColumns.from_rows(rows))

@@ -18,7 +18,17 @@ from portal.core.letter.layouts import prints_lists_as_signed
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import Round, RoundSnapshot, RoundState, SnapshotEvent
 from portal.signoffs.signed_works.returned_lists import find_omissions, keeps_returned_lists
-from portal.works import service as works
+from portal.works.claims.restrictions import (
+    Restrictions,
+    ScheduleBasis,
+    find_restrictions,
+    list_removed_numbers,
+    merge_restrictions,
+)
+from portal.works.claims.service import build_works_schedule, capture_schedule_basis, list_unsettled_claims
+from portal.works.dto import ScheduleRow
+from portal.works.fields.work import WorkRow
+from portal.works.submissions.service import load_submission_rows
 
 
 @dataclass(frozen=True)
@@ -27,7 +37,7 @@ class Snapshot:
 
     event: SnapshotEvent
     approvals: Mapping[str, str | None]
-    basis: works.ScheduleBasis
+    basis: ScheduleBasis
 
 
 def get_signed_submissions(signoffs: Iterable[SignoffView]) -> dict[str, str]:
@@ -72,22 +82,22 @@ def list_snapshots(session: Session, round_id: str) -> tuple[Snapshot, ...]:
     query = sa.select(RoundSnapshot).join(Round).where(RoundSnapshot.reopenings == Round.reopenings)
     rows = session.scalars(query.where(Round.id == round_id))
     return tuple(
-        Snapshot(row.event, row.content["approvals"], works.ScheduleBasis.from_json(row.content["basis"]))
+        Snapshot(row.event, row.content["approvals"], ScheduleBasis.from_json(row.content["basis"]))
         for row in sorted(rows, key=lambda row: list(SnapshotEvent).index(row.event))
     )
 
 
-def get_restrictions(session: Session, round_id: str, submission_ids: Iterable[str]) -> works.Restrictions:
+def get_restrictions(session: Session, round_id: str, submission_ids: Iterable[str]) -> Restrictions:
     """Return the works removed or restricted in these submissions. Only reopening undoes a snapshot."""
-    return works.merge_restrictions(
+    return merge_restrictions(
         *(snapshot.basis.restrictions for snapshot in list_snapshots(session, round_id)),
-        works.find_restrictions(session, tuple(sorted(submission_ids))),
+        find_restrictions(session, tuple(sorted(submission_ids))),
     )
 
 
-def _get_letter_restrictions(session: Session, round_id: str, signed: Collection[str]) -> works.Restrictions:
+def _get_letter_restrictions(session: Session, round_id: str, signed: Collection[str]) -> Restrictions:
     """Return `get_restrictions`, with the returned lists that the letter leaves out."""
-    return works.merge_restrictions(
+    return merge_restrictions(
         get_restrictions(session, round_id, signed), find_omissions(session, round_id, signed)
     )
 
@@ -101,7 +111,7 @@ def count_removed_works(session: Session, row: Round, signoffs: Collection[Signo
         closing = [item for item in list_snapshots(session, row.id) if item.event is SnapshotEvent.closed]
         restrictions = closing[0].basis.restrictions if closing else {}
     return {
-        member_id: len(works.list_removed_numbers(restrictions, submission_id))
+        member_id: len(list_removed_numbers(restrictions, submission_id))
         for member_id, submission_id in signed.items()
     }
 
@@ -112,8 +122,8 @@ def list_removed_titles(session: Session, round_id: str, signoffs: Iterable[Sign
     restrictions = _get_letter_restrictions(session, round_id, signed)
     titles: list[str] = []
     for submission_id in signed:
-        if numbers := works.list_removed_numbers(restrictions, submission_id):
-            rows = works.load_submission_rows(session, submission_id)
+        if numbers := list_removed_numbers(restrictions, submission_id):
+            rows = load_submission_rows(session, submission_id)
             for row in (rows[number - 1] for number in sorted(numbers)):
                 titles += filter(None, (row.title, row.title_ja, row.title_en))
     return titles
@@ -124,12 +134,12 @@ def build_round_schedule(
     round_id: str,
     campaign_id: str,
     submission_ids: Mapping[str, str],
-    is_marked: Callable[[str, works.WorkRow], bool] | None = None,
-) -> tuple[works.ScheduleRow, ...]:
+    is_marked: Callable[[str, WorkRow], bool] | None = None,
+) -> tuple[ScheduleRow, ...]:
     """Build the round's schedule from the signed submissions, as `works.build_works_schedule` does."""
     basis = _get_basis(session, round_id, campaign_id, submission_ids)
     restrictions = _get_letter_restrictions(session, round_id, submission_ids.values())
-    return works.build_works_schedule(session, campaign_id, submission_ids, basis, restrictions, is_marked)
+    return build_works_schedule(session, campaign_id, submission_ids, basis, restrictions, is_marked)
 
 
 def count_disputed_works(
@@ -140,14 +150,14 @@ def count_disputed_works(
     basis = _get_basis(session, round_id, campaign_id, signed)
     return sum(
         len(claim.found_by[member_id])
-        for claim in works.list_unsettled_claims(session, campaign_id, signed, basis)
+        for claim in list_unsettled_claims(session, campaign_id, signed, basis)
         for member_id in claim.omitted_ids & signed.keys()
     )
 
 
 def _get_basis(
     session: Session, round_id: str, campaign_id: str, submission_ids: Mapping[str, str]
-) -> works.ScheduleBasis:
+) -> ScheduleBasis:
     """Return the basis stored when the round closed, or else the current one."""
     if snapshots := list_snapshots(session, round_id):
         return snapshots[0].basis
@@ -157,6 +167,6 @@ def _get_basis(
 
 def _capture_basis(
     session: Session, round_id: str, campaign_id: str, submission_ids: Mapping[str, str]
-) -> works.ScheduleBasis:
-    basis = works.capture_schedule_basis(session, campaign_id, submission_ids)
+) -> ScheduleBasis:
+    basis = capture_schedule_basis(session, campaign_id, submission_ids)
     return replace(basis, is_as_signed=prints_lists_as_signed(session.get_one(Round, round_id).frame))

@@ -18,8 +18,10 @@ from portal.signoffs.dto import ReceiptView
 from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.signed_works import signing_list
 from portal.signoffs.signed_works.typed_titles import MAX_TYPED_LINES, is_doubtful, is_too_long
-from portal.works import service as works
 from portal.works.lists import service as lists
+from portal.works.models import ListState
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.service import submit_list
 
 
 class TypedList(NamedTuple):
@@ -36,8 +38,8 @@ class _Rollback(Exception):
 def find_typed_list(session: Session, act: Actor, campaign_id: str) -> TypedList | None:
     """Return the company's list, if the actor can sign alone and its titles as text say all that it holds."""
     member_id = act.member_id or ""
-    latest = works.get_latest_submission(session, campaign_id, member_id)
-    if latest is None or latest.state is works.ListState.returned or latest.count > MAX_TYPED_LINES:
+    latest = get_latest_submission(session, campaign_id, member_id)
+    if latest is None or latest.state is ListState.returned or latest.count > MAX_TYPED_LINES:
         return None
     if not act.may(Permission.signoff_place) or has_two_person_rule(session):
         return None
@@ -94,5 +96,5 @@ def _replace_list(session: Session, act: Actor, round_id: str, entry: signing_li
     if "\n".join(row.title for row in rows) != current.text:
         rows = signing_list.select_new_works(session, campaign_id, member_id, rows, ())
         lists.reopen_list(session, act, campaign_id=campaign_id, member_id=member_id)
-        works.replace_rows(session, act, campaign_id=campaign_id, member_id=member_id, rows=rows)
-        works.submit_list(session, act, campaign_id=campaign_id, member_id=member_id, consent=consent)
+        lists.replace_rows(session, act, campaign_id=campaign_id, member_id=member_id, rows=rows)
+        submit_list(session, act, campaign_id=campaign_id, member_id=member_id, consent=consent)

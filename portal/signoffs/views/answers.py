@@ -18,8 +18,8 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.document.document import Document
 from portal.drafting.service import order_languages
-from portal.members import service as members
 from portal.members.invitations.answers import accept_own_signer_invitation, find_own_signer_invitation
+from portal.members.setup.settings import get_time_zone
 from portal.members.views.base import switch_seat
 from portal.signoffs import service
 from portal.signoffs.answers import merged_entries, participation
@@ -37,7 +37,9 @@ from portal.signoffs.answers.entry import (
     describe_location,
     list_printed_names,
 )
-from portal.signoffs.answers.reservations import RESERVATION_CHANGED_MESSAGE
+from portal.signoffs.answers.preparation import prepare_answer
+from portal.signoffs.answers.reservations import RESERVATION_CHANGED_MESSAGE, lift_reservation
+from portal.signoffs.answers.service import withdraw_signoff
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page, load_supplement_page
 from portal.signoffs.consents import describe_listing
 from portal.signoffs.dto import RollLine, RoundView
@@ -173,7 +175,7 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm, uploaded: str =
             return _render_confirmation(unseen, form)
         if prepares:
             db.run(
-                service.prepare_answer,
+                prepare_answer,
                 act,
                 round_id=round_id,
                 printed_person=form.entered_person,
@@ -406,7 +408,7 @@ def refresh_entry_field(form: SignoffForm, entry: PrintedEntry) -> tuple[FieldEr
 def describe_entry(entry: PrintedEntry, line: RollLine, document: Document) -> dict[str, Any]:
     """Return the values that show how the member will appear in the letter."""
     act, settings = current_actor(), current_installation().settings
-    zone = db.fetch(members.get_time_zone, settings)
+    zone = db.fetch(get_time_zone, settings)
     titles = (get_localized_text(entry.title, language) for language in document.languages if entry.title)
     return {
         "entry": entry,
@@ -441,7 +443,7 @@ def withdraw(round_id: str) -> ResponseReturnValue:
     if form.validate_on_submit():
         with form.catch_errors(PortalError, inline=False):
             receipt_ = db.run(
-                service.withdraw_signoff,
+                withdraw_signoff,
                 form.verify_step_up(),
                 round_id=round_id,
                 key=form.key.data or "",
@@ -485,7 +487,7 @@ def lift(round_id: str, reservation_id: str) -> ResponseReturnValue:
     if form.validate_on_submit():
         with form.catch_errors(PortalError, inline=False):
             db.run(
-                service.lift_reservation,
+                lift_reservation,
                 form.verify_step_up(),
                 reservation_id=reservation_id,
                 shown=form.shown.data or "",

@@ -10,7 +10,7 @@ from flask import Blueprint, url_for
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import has_joined
 from portal.campaigns.sharing import is_withheld
 from portal.core.actor import Actor
 from portal.core.assurance import ASSURANCE_LABELS
@@ -34,6 +34,7 @@ from portal.signoffs.quorum.page_wording import reword_rule
 from portal.signoffs.receipts.labels import CONSENT_LABELS, CONSENT_VALUE_LABELS
 from portal.signoffs.requests.accounts import find_invitation_letter
 from portal.signoffs.rounds.coalition import render_coalition_paragraph
+from portal.signoffs.rounds.extension import get_deadline_extensions
 from portal.signoffs.rounds.frame import describe_signatory_order, get_assurance, has_schedule
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
 from portal.signoffs.seat_check import lacks_second_person, needs_second_person
@@ -73,7 +74,7 @@ def signed_revision(letter_id: str) -> str | None:
 @bp.app_template_global()
 def extensions_of(round_id: str) -> tuple[DeadlineExtension, ...]:
     """Return a round's deadline extensions, which are visible to anyone who can see the round."""
-    by_round = db.fetch(service.get_deadline_extensions, [round_id])
+    by_round = db.fetch(get_deadline_extensions, [round_id])
     return tuple(
         db.read(_hide_withheld_reason, current_actor(), round_id, change)
         for change in by_round.get(round_id, ())
@@ -108,7 +109,7 @@ def _lacks_colleague(round_: RoundView, permission: str) -> bool:
 def takes_part(campaign_id: str) -> bool:
     """Return True if the user can see the whole campaign. A member that left sees only its rounds."""
     act = current_actor()
-    return act.is_staff or (not act.has_left and db.fetch(campaigns.has_joined, campaign_id, act.member_id))
+    return act.is_staff or (not act.has_left and db.fetch(has_joined, campaign_id, act.member_id))
 
 
 @bp.app_template_global()

@@ -20,8 +20,8 @@ from portal import db
 from portal.core.errors import StaleDataError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import SELF_SERVICE_PERMISSIONS
-from portal.members import service as members
 from portal.members.member_merge import get_company_id
+from portal.members.registry.service import member_names
 from portal.signoffs.requests import companies, scope
 from portal.signoffs.views.base import bp
 from portal.web import code_sessions
@@ -90,7 +90,7 @@ def check_company() -> ResponseReturnValue | None:
     here = request.full_path.rstrip("?")
     choices = [
         (names, add_query(here, **{COMPANY_PARAMETER: member_id}))
-        for member_id, names in db.fetch(members.member_names, possible).items()
+        for member_id, names in db.fetch(member_names, possible).items()
     ]
     page = render_template("signoffs/choose_company.html", choices=choices, here=here)
     return page, 200 if choices else StaleDataError.status

@@ -12,12 +12,12 @@ from portal.core.actor import require_permission
 from portal.core.errors import FieldError, NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission, Role
-from portal.members import service as members
+from portal.members.registry.service import member_names
 from portal.signoffs import service
 from portal.signoffs.answers import company_names, preparation
 from portal.signoffs.answers.signer_names import find_own_correction
 from portal.signoffs.answers.signing_page import load_signing_page
-from portal.signoffs.dto import RollLine
+from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.forms.answers import ConfirmNameForm, SupporterNameForm
 from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.rounds.frame import list_issuer_ids
@@ -35,10 +35,10 @@ _NOT_SIGNER_MESSAGE = msg(
 
 
 @bp.app_template_global("current_issuer_names")
-def _list_issuer_names(view: service.RoundView) -> list[Mapping[str, str]]:
+def _list_issuer_names(view: RoundView) -> list[Mapping[str, str]]:
     """Return the joint issuers' current names, which do not reveal whether they have signed."""
     issuer_ids = list_issuer_ids(view.frame)
-    names = db.fetch(members.member_names, issuer_ids)
+    names = db.fetch(member_names, issuer_ids)
     return [names[member_id] for member_id in issuer_ids]
 
 
@@ -92,7 +92,7 @@ def confirm_name(round_id: str) -> ResponseReturnValue:
     return page, form.status_code
 
 
-def _correct_name(view: service.RoundView, line: RollLine) -> ResponseReturnValue:
+def _correct_name(view: RoundView, line: RollLine) -> ResponseReturnValue:
     act, form = current_actor(), SupporterNameForm().bind_to(view.id)
     if form.validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound):

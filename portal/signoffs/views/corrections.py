@@ -27,9 +27,11 @@ from portal.drafting.service import order_languages
 from portal.signoffs import service, tally
 from portal.signoffs.corrections import edits, objections
 from portal.signoffs.corrections import service as corrections
+from portal.signoffs.dto import RoundView
 from portal.signoffs.forms.answers import DisplayBoundForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.rounds import case_queries, frame
+from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.seat_check import is_same_person
 from portal.signoffs.sign_on.lifecycle import list_recipient_only_requests
 from portal.signoffs.views.base import (
@@ -62,7 +64,7 @@ class _ConfirmationForm(StepUpForm):
     )
     extend = BooleanField()
 
-    def read_period(self, view: service.RoundView) -> timedelta:
+    def read_period(self, view: RoundView) -> timedelta:
         """Return the objection period, which staff can choose only at Standard. Raises `ValidationError`."""
         default = current_settings().correction_hours
         if not self.hours.data or not _can_choose_period(view):
@@ -205,7 +207,7 @@ def _redirect_to_next_step(act: Actor, letter_id: str) -> ResponseReturnValue:
     return flash_and_redirect(message, "signoffs.extend", round_id=view.id, next=back)
 
 
-def _has_unsent_changes(act: Actor, view: service.RoundView) -> bool:
+def _has_unsent_changes(act: Actor, view: RoundView) -> bool:
     changes = db.read(edits.get_unapplied_changes, act, view=view)
     return bool(
         changes.has_edits
@@ -215,9 +217,7 @@ def _has_unsent_changes(act: Actor, view: service.RoundView) -> bool:
     )
 
 
-def _submit_edit(
-    act: Actor, view: service.RoundView, form: _EditForm, *, can_confirm: bool
-) -> ResponseReturnValue:
+def _submit_edit(act: Actor, view: RoundView, form: _EditForm, *, can_confirm: bool) -> ResponseReturnValue:
     confirmation = corrections.Confirmation(
         form.accepted.data or (), form.read_period(view), form.extend.data
     )
@@ -234,16 +234,16 @@ def _submit_edit(
     return flash_and_redirect(message, "status.show", round_id=view.id)
 
 
-def _can_choose_period(view: service.RoundView) -> bool:
+def _can_choose_period(view: RoundView) -> bool:
     return frame.get_assurance(view.frame) is Assurance.standard
 
 
 def _describe_change(
-    act: Actor, view: service.RoundView, change: edits.LetterEdit | corrections.CorrectionView | None
+    act: Actor, view: RoundView, change: edits.LetterEdit | corrections.CorrectionView | None
 ) -> dict[str, Any]:
     """Return the template context that shows a change and what confirming it would do."""
     lines = change.lines if change else {}
-    answers = db.fetch(service.current_signoffs, view.id, view.displayed_at(act.at))
+    answers = db.fetch(tally.current_signoffs, view.id, view.displayed_at(act.at))
     supporters = db.fetch(tally.list_supporter_signoffs, view.id, view.displayed_at(act.at))
     refusing = {
         answer.member_id
@@ -253,8 +253,8 @@ def _describe_change(
     sign_again = set(change.recipient.sign_again if change and change.recipient else ()) - refusing
     companies = db.fetch(
         lambda session: [
-            *service.get_roll(session, view.id),
-            *service.get_roll(session, view.id, supporters=True),
+            *get_roll(session, view.id),
+            *get_roll(session, view.id, supporters=True),
         ]
     )
     requests = db.fetch(list_recipient_only_requests, view.letter_id) if change and change.recipient else []

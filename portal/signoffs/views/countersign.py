@@ -12,7 +12,7 @@ from portal.core.errors import FieldError, StaleDataError
 from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission
 from portal.members.names import OrderRule, compute_sort_keys, get_sort_key
-from portal.signoffs import service
+from portal.signoffs.countersigning.service import preview_countersignature
 from portal.signoffs.countersigning.signatures import Signature
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.forms.answers import CountersignForm, ReturnToDraftingForm
@@ -98,7 +98,7 @@ def build_officer_action(
         form = CountersignForm(formdata=None).bind_to(view.id)
         refresh_digests(form, view)
     signatures = view.countersigning.signatures if view.countersigning else ()
-    preview = db.read(service.preview_countersignature, act, round_id=view.id)
+    preview = db.read(preview_countersignature, act, round_id=view.id)
     for key, translation in preview.translations.items():
         if form[key].data is None:
             form[key].data = translation["text"]

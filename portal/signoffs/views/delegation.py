@@ -13,7 +13,7 @@ from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, Forbidden, PortalError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.identity.service import is_covered_by_sso
+from portal.identity.people.credentials import is_covered_by_sso
 from portal.members.member_merge import get_company_id
 from portal.members.people.signers import find_company_signer
 from portal.signoffs.answers import participation

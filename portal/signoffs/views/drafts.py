@@ -25,7 +25,7 @@ from portal.signoffs.answers.unseen_changes import find_recipient_change
 from portal.signoffs.forms.answers import SignoffForm
 from portal.signoffs.forms.links import DraftForm, LinkTask, clean_passage_path
 from portal.signoffs.requests.case import get_case_stages
-from portal.signoffs.requests.service import LinkView
+from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.views import link_auth
 from portal.signoffs.views.answers import choose_text_language

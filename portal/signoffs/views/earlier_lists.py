@@ -11,16 +11,19 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import get_participant
+from portal.campaigns.works_setting import require_collects_works
 from portal.core.errors import NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.registry.service import load_member
 from portal.signoffs.answers.participation import get_own_stage
 from portal.signoffs.forms.answers import SignoffForm
 from portal.signoffs.signed_works import confirmation, earlier_lists, listing_limits
 from portal.signoffs.signed_works.signing_list import PastedTableError, parse_titles
 from portal.signoffs.views.answers import keep_answer
 from portal.signoffs.views.base import bp
+from portal.table_imports.spreadsheets.table import MAX_BYTES, ReadError
 from portal.web import imports
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -107,14 +110,14 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
     The file waits in temporary storage, because the list's draft and pending upload are the company's own.
     """
     act, form = current_actor(), WorksFileForm()
-    db.fetch(campaigns.get_participant, campaign_id, member_id)
-    db.fetch(campaigns.require_collects_works, campaign_id)
+    db.fetch(get_participant, campaign_id, member_id)
+    db.fetch(require_collects_works, campaign_id)
     digest, earlier_id, result = request.form.get("stored", ""), request.form.get("list", ""), None
     with form.catch_errors(PortalError, inline=False):
         if (titles := request.form.get("works_titles", "")).strip():
             digest = current_temp_files().below(_FOLDER).put(_convert_titles(titles))
         if not digest and not earlier_id and form.validate_on_submit():
-            digest = current_temp_files().below(_FOLDER).put(form.file.data.read(spreadsheet.MAX_BYTES + 1))
+            digest = current_temp_files().below(_FOLDER).put(form.file.data.read(MAX_BYTES + 1))
             form.file.data.close()
         if digest:
             result = db.fetch(compare_provided_file, campaign_id, member_id, _read_file(form, digest))
@@ -141,7 +144,7 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
         act,
         campaign_id,
         form=form,
-        member=db.fetch(members.load_member, member_id),
+        member=db.fetch(load_member, member_id),
         has_own_list=db.fetch(has_own_list, campaign_id, member_id),
         stored=digest,
         result=result,
@@ -166,7 +169,7 @@ def _read_file(form: Form, digest: str) -> spreadsheet.ReadResult:
     try:
         data = current_temp_files().below(_FOLDER).get(digest)
     except (NotFound, ValueError) as error:
-        raise spreadsheet.ReadError(msg("The file is no longer available. Upload it again.")) from error
+        raise ReadError(msg("The file is no longer available. Upload it again.")) from error
     choices = imports.read_import_choices({}, WORKS_SCHEMA, state=request.form.get(imports.STATE_FIELD, ""))
     with form.catch_errors(ValidationError, inline=False):
         choices = imports.read_import_choices(request.form, WORKS_SCHEMA)

@@ -11,7 +11,7 @@ from portal.core.permissions import Permission
 from portal.drafting.images import find_letters_with_image
 from portal.drafting.views.letters import send_image
 from portal.signoffs.image_access import can_read_image
-from portal.signoffs.requests.service import LinkView
+from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.views.base import bp
 from portal.signoffs.views.links import with_link
 from portal.web.access import public, route

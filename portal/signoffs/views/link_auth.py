@@ -18,15 +18,14 @@ from portal.core.actor import Actor, RequestGrant, get_code_request_id, is_mailb
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError, Forbidden, NotFound, PortalError
 from portal.core.i18n.messages import msg
-from portal.identity import service as identity
+from portal.identity.sessions import SessionGrant, SessionView
 from portal.identity.views.login import start_browser_session
 from portal.identity.views.security import resolve_link_token
-from portal.members import service as members
 from portal.members.invitations.signers import is_supporter
 from portal.members.member_merge import get_company_id
+from portal.members.seats.service import seat_for_session
 from portal.signoffs.forms.links import CodeForm
 from portal.signoffs.requests import codes, companies, grants, links, mailbox, scope
-from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.views import waiting_forms
 from portal.signoffs.views.base import bp
@@ -124,7 +123,7 @@ def _reuse_code(link: LinkView, token: str) -> bool:
     return False
 
 
-def _start_code_session(grant: identity.SessionGrant, token: str, link: LinkView) -> None:
+def _start_code_session(grant: SessionGrant, token: str, link: LinkView) -> None:
     act = current_actor()
     is_closed = link.round is not None and not link.round.accepts_answers(act.at)
     stored, csrf_secret = code_sessions.list_stored(), cookie.get("csrf_token")
@@ -207,7 +206,7 @@ def find_stored_session() -> StoredSession | None:
     return db.fetch(find) if stored else None
 
 
-def find_role_for_url(session: Session, act: Actor, user: identity.SessionView) -> grants.GrantedRole | None:
+def find_role_for_url(session: Session, act: Actor, user: SessionView) -> grants.GrantedRole | None:
     """Return the role that a signature request gives *user* at the current URL, if any.
 
     A link's code session has the request that it was opened with, and a mailbox session any that fits the
@@ -231,7 +230,7 @@ def find_role_for_url(session: Session, act: Actor, user: identity.SessionView) 
     return None
 
 
-def _list_account_requests(session: Session, user: identity.SessionView) -> list[str]:
+def _list_account_requests(session: Session, user: SessionView) -> list[str]:
     """Return the ids of the requests that an ordinary session may use here in place of its seat."""
     arguments = request.view_args or {}
     if (request.endpoint or "").startswith(scope.LINK_ENDPOINT_PREFIX):
@@ -242,7 +241,7 @@ def _list_account_requests(session: Session, user: identity.SessionView) -> list
     if not opened:  # After signing in again, only a resubmitted form knows its request.
         key = _read_form_seat() if request.endpoint in scope.ALLOWED_ENDPOINTS else ""
         return [key] if key.isalnum() and key != user.seat_id else []
-    seat, _count = members.seat_for_session(session, user.person_id, user.seat_id)
+    seat, _count = seat_for_session(session, user.person_id, user.seat_id)
     if seat and seat.member_id is None and request.endpoint == "status.show":
         return []  # This is Status for staff, even after they have signed for a company.
     signed_for = scope.find_member_and_letter(session, arguments)[0] if "signoff_id" in arguments else None
@@ -262,7 +261,7 @@ def _read_form_seat() -> str:
     return ""
 
 
-def _remember_request(user: identity.SessionView, request_id: str) -> None:
+def _remember_request(user: SessionView, request_id: str) -> None:
     is_ordinary = get_code_request_id(user.factors) is None
     if cookie.get(_COOKIE_KEY) == request_id or not (is_ordinary or is_mailbox_session(user.factors)):
         return
@@ -271,7 +270,7 @@ def _remember_request(user: identity.SessionView, request_id: str) -> None:
         cookie[_OPENED_KEY] = list(dict.fromkeys([request_id, *cookie.get(_OPENED_KEY, ())]))[:_MAX_OPENED]
 
 
-def _choose_role(session: Session, act: Actor, user: identity.SessionView) -> grants.GrantedRole | None:
+def _choose_role(session: Session, act: Actor, user: SessionView) -> grants.GrantedRole | None:
     """Return the role, among those that need no link, that the page is for. The URL may name its request."""
     endpoint, arguments = request.endpoint or "", request.view_args or {}
     is_in_case = endpoint in scope.ALLOWED_ENDPOINTS or endpoint.startswith(scope.LINK_ENDPOINT_PREFIX)
@@ -311,7 +310,7 @@ def send_code(opened: LinkView, token: str, form: CodeForm, *, resent: bool = Fa
     """Email a code, and return the page that asks for it."""
     problems: tuple[FieldError, ...] = ()
     try:
-        db.run(requests.send_code, current_actor(), token=token)
+        db.run(codes.send_code, current_actor(), token=token)
     except PortalError as error:
         problems = to_form_errors(error)
     return _render_code_page(opened, token, form, problems, resent=resent)

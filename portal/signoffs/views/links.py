@@ -33,7 +33,7 @@ from portal.signoffs.forms.links import (
 )
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.case import find_signed_supplement
-from portal.signoffs.requests.service import LinkView
+from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.views import drafts, link_auth
 from portal.signoffs.views.answers import (
     comment,
@@ -45,13 +45,13 @@ from portal.signoffs.views.answers import (
 from portal.signoffs.views.base import bp
 from portal.signoffs.views.signing_list import read_typed_works
 from portal.signoffs.views.works import respond_to_upload
+from portal.table_imports.spreadsheets.table import MAX_BYTES
 from portal.web.access import public
 from portal.web.context import current_actor, current_language, override_language
 from portal.web.csrf import needs_emailed_code
 from portal.web.form_errors import to_form_errors
 from portal.web.installation import current_settings
 from portal.web.parameters import validate_local_path
-from portal.works.formats.spreadsheet import MAX_BYTES
 from portal.works.forms import WorksFileForm
 
 _MAX_BODY_BYTES = 5_000_000

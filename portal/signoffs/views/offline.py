@@ -23,7 +23,7 @@ from portal.drafting.service import order_languages
 from portal.signoffs import service, tally
 from portal.signoffs.answers.featured import find_featured_sentence
 from portal.signoffs.answers.history import get_earlier_consents
-from portal.signoffs.dto import ReceiptView, RoundView
+from portal.signoffs.dto import ReceiptView, RollLine, RoundView
 from portal.signoffs.forms.answers import restrict_consent_choices
 from portal.signoffs.forms.offline import (
     ConfirmOfflineAnswerForm,
@@ -51,7 +51,7 @@ from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES, get_current_di
 from portal.signoffs.requests.service import find_signer
 from portal.signoffs.requests.stage import build_round_stage
 from portal.signoffs.rounds.frame import get_assurance, has_schedule, list_issuer_ids
-from portal.signoffs.rounds.queries import get_roll_line
+from portal.signoffs.rounds.queries import get_roll, get_roll_line
 from portal.signoffs.rounds.signed_names import apply_current_names, apply_signed_names
 from portal.signoffs.signed_works.confirmation import awaits_titles
 from portal.signoffs.signed_works.list_summary import find_signable_list
@@ -69,7 +69,8 @@ from portal.web.context import current_actor, current_language
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect, flash_problem
-from portal.works import service as works
+from portal.works.dto import SubmissionView
+from portal.works.fields.work import WorkRow
 from portal.works.submissions.reuse import has_own_list
 
 _BUTTON_LABELS: Final = {
@@ -98,7 +99,7 @@ def heard(round_id: str) -> ResponseReturnValue:
     view = db.read(service.get_round, act, round_id=round_id)
     lines, answers = db.fetch(
         lambda session: (
-            apply_current_names(session, service.get_roll(session, round_id)),
+            apply_current_names(session, get_roll(session, round_id)),
             tally.get_latest_answers(session, round_id),
         )
     )
@@ -189,7 +190,7 @@ def submit_offline_form(
     return None
 
 
-def _read_works(form: OfflineAnswerForm) -> list[works.WorkRow]:
+def _read_works(form: OfflineAnswerForm) -> list[WorkRow]:
     """Return the typed works, once staff have seen any lines that do not look like titles."""
     typed = read_typed_works(form)
     if typed.doubted and not typed.is_seen:
@@ -210,10 +211,10 @@ def _report_confirmation(receipt: ReceiptView) -> ResponseReturnValue:
             )
         )
     message = msg("Answer confirmed. The company will be notified.")
-    return flash_and_redirect(message, "signoffs.show", round_id=receipt.signoff.round_id)
+    return flash_and_redirect(message, "status.show", round_id=receipt.signoff.round_id)
 
 
-def _get_roll_line(round_id: str, member_id: str) -> service.RollLine:
+def _get_roll_line(round_id: str, member_id: str) -> RollLine:
     line = db.fetch(get_roll_line, round_id, member_id)
     if line.is_supporter:
         raise NotFound(msg("This company was not asked to sign this letter."))
@@ -341,9 +342,7 @@ def _read_pasted_text(view: OfflineAnswerView) -> str:
     return current_installation().files.get(first["sha256"]).decode(errors="replace")
 
 
-def _find_list_to_check(
-    act: Actor, view: OfflineAnswerView, round_: RoundView
-) -> works.SubmissionView | None:
+def _find_list_to_check(act: Actor, view: OfflineAnswerView, round_: RoundView) -> SubmissionView | None:
     """Return a pending approval's list, for the colleague who confirms."""
     if not (view.state == "waiting" and view.content["consents"] and act.may(Permission.answer_confirm)):
         return None

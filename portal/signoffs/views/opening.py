@@ -8,7 +8,8 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
-from portal.signoffs import service, tally
+from portal.signoffs import tally
+from portal.signoffs.rounds.queries import list_letter_rounds
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -19,7 +20,7 @@ def rounds(letter_id: str) -> ResponseReturnValue:
     """List a letter's rounds."""
     act = current_actor()
     letter = db.read(drafting.get_letter, act, letter_id=letter_id)
-    views = db.fetch(service.list_letter_rounds, letter_id)
+    views = db.fetch(list_letter_rounds, letter_id)
     verdicts = db.fetch(
         lambda session: {view.id: tally.get_displayed_verdict(session, view, act.at) for view in views}
     )

@@ -26,7 +26,7 @@ from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user
 from portal.web.installation import current_log_key
-from portal.works import service as works
+from portal.works.submissions.service import count_works_by_consent
 
 _Proof = TypeVar("_Proof")
 
@@ -62,7 +62,7 @@ def receipt(signoff_id: str) -> ResponseReturnValue:
         is_new=is_new,
         titles=db.fetch(list_receipt_titles, view.signoff.submission_id) if is_new else (),
         next_company=db.read(find_next_company, act, token=token, round_=round_) if is_new else None,
-        listed=db.fetch(works.count_works_by_consent, view.signoff.submission_id)
+        listed=db.fetch(count_works_by_consent, view.signoff.submission_id)
         if view.signoff.submission_id
         else {},
         factors=RECEIPT_FACTOR_LABELS,

@@ -14,8 +14,8 @@ from portal.identity.views.login import render_saved_form
 from portal.members.member_merge import get_company_id
 from portal.signoffs.forms.links import ResumeForm
 from portal.signoffs.requests import companies
-from portal.signoffs.requests import service as requests
-from portal.signoffs.requests.service import LinkView
+from portal.signoffs.requests.dto import LinkView
+from portal.signoffs.requests.links import open_link
 from portal.signoffs.views import link_auth
 from portal.signoffs.views.base import bp
 from portal.signoffs.views.links import link, with_link
@@ -45,7 +45,7 @@ def offer_new_code() -> ResponseReturnValue | None:
     token, saved = ended_session.link_token, capture_form()
     link_url = url_for("signoffs.link", token=token)
     try:
-        link_view = db.read(requests.open_link, current_actor(), token=token)
+        link_view = db.read(open_link, current_actor(), token=token)
     except NotFound:
         return None if saved else redirect(link_url, 303)
     if link_view.needs_sign_in:

@@ -17,6 +17,7 @@ from portal.signoffs import service
 from portal.signoffs.dto import RoundView
 from portal.signoffs.forms.answers import ExtendDeadlineForm
 from portal.signoffs.rounds import reopening
+from portal.signoffs.rounds.extension import extend_round, find_demands_due_by
 from portal.signoffs.rounds.outstanding import list_unanswered_ids
 from portal.signoffs.views.base import bp
 from portal.web.access import route
@@ -49,7 +50,7 @@ def extend(round_id: str) -> ResponseReturnValue:
         early = (
             {}
             if is_earlier
-            else db.read(service.find_demands_due_by, act, round_id=round_id, until=form.deadline.data.date())
+            else db.read(find_demands_due_by, act, round_id=round_id, until=form.deadline.data.date())
         )
         despite = new_deadline.isoformat()
         if not early or request.form.get("despite") == despite:
@@ -96,7 +97,7 @@ def _set_deadline(round_id: str, form: ExtendDeadlineForm, deadline: datetime) -
     else:
         shown = _parse_displayed_deadline(form.shown.data)
         db.run(
-            service.extend_round,
+            extend_round,
             act,
             round_id=round_id,
             deadline=deadline,

@@ -10,7 +10,9 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.signoffs import service
 from portal.signoffs.dto import RollLine, RoundView
+from portal.signoffs.rounds.closing import abandon_letter
 from portal.signoffs.rounds.earlier_signers import find_objectors, list_earlier_signers
+from portal.signoffs.rounds.what_if import simulate_approvals
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -29,7 +31,7 @@ def _list_earlier_signers(view: RoundView, *, objected: bool = False) -> list[Ro
 @route(bp, "/drafts/<letter_id>/abandon", Permission.letter_abandon, methods=("POST",))
 def abandon(letter_id: str) -> ResponseReturnValue:
     """Abandon a letter. This view is here because `portal.drafting` cannot check whether it was issued."""
-    db.run(service.abandon_letter, current_actor(), letter_id=letter_id)
+    db.run(abandon_letter, current_actor(), letter_id=letter_id)
     return flash_and_redirect(msg("Letter discarded."), "drafting.letter", letter_id=letter_id)
 
 
@@ -41,7 +43,5 @@ def what_if(round_id: str) -> ResponseReturnValue:
     """
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
-    outcome = db.read(
-        service.simulate_approvals, act, round_id=round_id, approving=request.form.getlist("approves")
-    )
+    outcome = db.read(simulate_approvals, act, round_id=round_id, approving=request.form.getlist("approves"))
     return render_template("signoffs/what_if.html", round=view, outcome=outcome)

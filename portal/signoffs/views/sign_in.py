@@ -16,7 +16,7 @@ from werkzeug.exceptions import HTTPException
 
 from portal import db
 from portal.core.errors import PortalError, RateLimitExceeded
-from portal.identity import service as identity
+from portal.identity.sessions import SessionGrant
 from portal.identity.views.login import render_saved_form, start_browser_session
 from portal.signoffs.forms.links import SignInCodeForm
 from portal.signoffs.requests import mailbox, scope
@@ -99,7 +99,7 @@ def _enter_code(form: SignInCodeForm) -> ResponseReturnValue:
     return redirect(validate_local_path(form.next.data) or url_for("home.index"), 303)
 
 
-def _start_mailbox_session(grant: identity.SessionGrant) -> None:
+def _start_mailbox_session(grant: SessionGrant) -> None:
     """Sign this browser in to a session from `mailbox.open_session`, keeping any unsent answers."""
     kept = {UNSENT_ANSWERS_KEY: cookie.get(UNSENT_ANSWERS_KEY, {}), BROWSER_TOKEN_KEY: get_browser_token()}
     start_browser_session(grant)

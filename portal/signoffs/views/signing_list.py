@@ -38,9 +38,9 @@ from portal.signoffs.views.base import bp
 from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.responses import flash_message
-from portal.works import service as works
-from portal.works.fields.work import LISTING_LABELS
-from portal.works.lists.service import read_list
+from portal.works.claims.service import list_visible_claims
+from portal.works.fields.work import LISTING_LABELS, WorkListing
+from portal.works.lists.service import get_draft_page, get_works_list, read_list
 from portal.works.views.base import member_scope
 from portal.works.views.uploads import start_import
 
@@ -290,15 +290,15 @@ def _describe_saved_list(campaign_id: str) -> dict[str, Any] | None:
     """Return the values that show the company's unsubmitted list, or None if it has none."""
     act = current_actor()
     scope = member_scope(act, campaign_id)
-    saved = db.fetch(read_list, **scope) and db.read(works.get_works_list, act, **scope)
+    saved = db.fetch(read_list, **scope) and db.read(get_works_list, act, **scope)
     if not saved or not (saved.count or saved.to_mend):
         return None
     listing = db.fetch(get_default_listing, saved)
     return {
         "list": saved,
         "is_ready": signing_list.is_submitted_by_signing(saved),
-        "titles": [numbered.row.title for numbered in db.read(works.get_draft_page, act, **scope).rows],
-        "limit": None if listing is works.WorkListing.public else LISTING_LABELS[listing],
+        "titles": [numbered.row.title for numbered in db.read(get_draft_page, act, **scope).rows],
+        "limit": None if listing is WorkListing.public else LISTING_LABELS[listing],
     }
 
 
@@ -307,4 +307,4 @@ def _has_shared_works(campaign_id: str) -> bool:
     """Return True if the user's company has an ownership claim that it may see."""
     act = current_actor()
     may_read = act.member_id and act.may(Permission.claim_read)
-    return bool(may_read and db.read(works.list_visible_claims, act, **member_scope(act, campaign_id)))
+    return bool(may_read and db.read(list_visible_claims, act, **member_scope(act, campaign_id)))

@@ -9,7 +9,7 @@ from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.works_setting import NO_WORKS_MESSAGE
 from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, FieldError
 from portal.core.i18n.messages import msg
@@ -28,17 +28,21 @@ from portal.signoffs.signed_works.list_summary import summarize_list
 from portal.signoffs.signed_works.missing_titles import MissingTitles, find_missing_titles
 from portal.signoffs.views.answers import keep_answer, process_answer, render_signing_page, restore_approval
 from portal.signoffs.views.base import bp
+from portal.table_imports.spreadsheets.table import MAX_BYTES, ReadError
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.imports import has_changed_settings
 from portal.web.parameters import get_upload_name
 from portal.web.responses import flash_and_redirect
-from portal.works import service as works
+from portal.works.dto import ListView, SubmissionView
 from portal.works.fields.schema import WORKS_SCHEMA
-from portal.works.formats.spreadsheet import MAX_BYTES, ReadError, is_small_file
+from portal.works.formats.spreadsheet import is_small_file
 from portal.works.forms import ConfirmUploadForm, WorksFileForm
+from portal.works.lists.service import get_works_list
 from portal.works.lists.signed import require_list_unlocked
+from portal.works.lists.uploads import confirm_upload, get_upload_preview
 from portal.works.submissions.removal import is_covered
+from portal.works.submissions.service import list_submission_history
 from portal.works.views.base import member_scope, redirect_to_task
 from portal.works.views.uploads import apply_changed_settings, start_import
 
@@ -81,7 +85,7 @@ def _is_signature_missing(campaign_id: str) -> bool:
 
 
 @bp.app_template_global("find_outdated_approval")
-def _find_outdated_approval(saved: works.ListView) -> SignoffView | None:
+def _find_outdated_approval(saved: ListView) -> SignoffView | None:
     """Return the company's approval in the open round, if its list has been reopened or replaced since."""
     round_id = open_round_id(saved.campaign_id)
     answers = (
@@ -125,17 +129,15 @@ def letter_changes(round_id: str) -> LetterChanges:
 
 
 @bp.app_template_global("summarize_list")
-def _summarize_list(submission: works.SubmissionView) -> dict[str, Any]:
+def _summarize_list(submission: SubmissionView) -> dict[str, Any]:
     return db.fetch(summarize_list, submission)
 
 
 @bp.app_template_global()
-def signed_list(campaign_id: str, signoff: SignoffView) -> works.SubmissionView | None:
+def signed_list(campaign_id: str, signoff: SignoffView) -> SubmissionView | None:
     """Return the submission that a sign-off covers, if any."""
     act = current_actor()
-    history = db.read(
-        works.list_submission_history, act, campaign_id=campaign_id, member_id=signoff.member_id
-    )
+    history = db.read(list_submission_history, act, campaign_id=campaign_id, member_id=signoff.member_id)
     return next((submission for submission in history if submission.id == signoff.submission_id), None)
 
 
@@ -155,7 +157,7 @@ def respond_to_upload(
     if not stage.is_open(act.at):
         return _explain_closed(stage)
     if not stage.collects_works:
-        raise Conflict(campaigns.NO_WORKS_MESSAGE)
+        raise Conflict(NO_WORKS_MESSAGE)
     db.read(require_list_unlocked, act, stage.campaign_id)
     if request.form.get("do") == "edit":
         db.run(participation.reopen_own_list, act, letter_id=stage.letter_id, stays_submitted=True)
@@ -187,13 +189,13 @@ def _import_if_certain(campaign_id: str) -> bool:
     """Save the pending upload as the list, if it replaces nothing and its preview has nothing to report."""
     act = current_actor()
     scope = member_scope(act, campaign_id)
-    preview = db.read(works.get_upload_preview, act, **scope)
+    preview = db.read(get_upload_preview, act, **scope)
     report = preview.report
     is_complete = 0 < report.imported == report.total - 1 and all(report.fields)  # One row is the header.
     has_doubts = report.guessed or report.notices or report.questions or report.warnings or preview.repeated
-    if report.failed or has_doubts or not is_complete or db.read(works.get_works_list, act, **scope).version:
+    if report.failed or has_doubts or not is_complete or db.read(get_works_list, act, **scope).version:
         return False
-    db.run(works.confirm_upload, act, **scope, shown=preview.upload.id)
+    db.run(confirm_upload, act, **scope, shown=preview.upload.id)
     return True
 
 

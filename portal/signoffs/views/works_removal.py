@@ -6,12 +6,12 @@ from flask import redirect, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import get_participant
 from portal.campaigns.signing_rounds import has_issued_letter
 from portal.core.errors import Conflict, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg_plural
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.registry.service import member_names
 from portal.signoffs.signed_works import removal
 from portal.signoffs.views.base import bp
 from portal.web.access import route
@@ -30,7 +30,7 @@ from portal.works.views.base import render_page
 def remove_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
     """Show what removing the selected works would do, and remove them once that is confirmed."""
     act, scope = current_actor(), {"campaign_id": campaign_id, "member_id": member_id}
-    db.fetch(campaigns.get_participant, campaign_id, member_id)
+    db.fetch(get_participant, campaign_id, member_id)
     numbers = None if "all" in request.form else request.form.getlist("work", type=int)
     chosen = removal.WorksRemoval(campaign_id, member_id, request.form.get("submission", ""), numbers)
     try:
@@ -53,6 +53,6 @@ def remove_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
         form=Form(),
         removal=chosen,
         preview=preview,
-        names=db.fetch(members.member_names, [member_id])[member_id],
+        names=db.fetch(member_names, [member_id])[member_id],
         has_issued=db.fetch(has_issued_letter, campaign_id),
     )

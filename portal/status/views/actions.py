@@ -13,21 +13,21 @@ from portal.core.errors import Conflict, NotFound, PortalError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.signoffs import service
+from portal.signoffs.answers.reservations import answer_reservation
 from portal.signoffs.corrections import edits
 from portal.signoffs.forms.answers import (
     CancelRoundForm,
     ReminderForm,
     ReservationAnswerForm,
 )
+from portal.signoffs.models import Visibility
 from portal.signoffs.requests import overview
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds import reminders
-from portal.signoffs.rounds.closing import end_paused_round
-from portal.signoffs.service import Visibility
-from portal.signoffs.views.base import (
-    bp,
-)
+from portal.signoffs.rounds.closing import cancel_round, close_round, end_paused_round
+from portal.signoffs.rounds.extension import restrict_visibility
 from portal.signoffs.views.signers import return_to_status
+from portal.status.views.base import bp
 from portal.status.views.page import render_round_page
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -60,7 +60,7 @@ def close(round_id: str) -> ResponseReturnValue:
         view = db.run(end_paused_round, act, round_id=round_id)
     else:
         answers_checked = "answers_checked" in request.form
-        view = db.run(service.close_round, act, round_id=round_id, answers_checked=answers_checked)
+        view = db.run(close_round, act, round_id=round_id, answers_checked=answers_checked)
     return flash_and_redirect(_describe_closed_state(view.state), "status.show", round_id=round_id)
 
 
@@ -77,7 +77,7 @@ def _describe_closed_state(state: str) -> LazyMessage:
 def cancel(round_id: str) -> ResponseReturnValue:
     """Cancel the round."""
     act, form = current_actor(), CancelRoundForm()
-    db.run(service.cancel_round, act, round_id=round_id, reason=form.reason.data or "")
+    db.run(cancel_round, act, round_id=round_id, reason=form.reason.data or "")
     return flash_and_redirect(
         msg("Signing cancelled. Members will be notified."), "status.show", round_id=round_id
     )
@@ -94,7 +94,7 @@ def answer(round_id: str, reservation_id: str) -> ResponseReturnValue:
     """Answer a reservation."""
     act, form = current_actor(), ReservationAnswerForm()
     db.run(
-        service.answer_reservation,
+        answer_reservation,
         act,
         reservation_id=reservation_id,
         answer=form.answer.data or "",
@@ -109,7 +109,7 @@ def tighten(round_id: str) -> ResponseReturnValue:
     """Restrict what members can see of each other."""
     act, requested = current_actor(), request.form.get("visibility", "")
     db.run(
-        service.restrict_visibility,
+        restrict_visibility,
         act,
         round_id=round_id,
         visibility=Visibility(requested) if requested in set(Visibility) else Visibility.nothing,
@@ -200,6 +200,6 @@ def resend(
     except Conflict as error:
         if stage.round is None:
             flash_problem(error.sentence)
-            return redirect(url_for("desk.status", campaign_id=stage.campaign_id), 303)
+            return redirect(url_for("status.index", campaign_id=stage.campaign_id), 303)
         return render_round_page(act, stage.round.id, to_form_errors(error))
     return return_to_status(stage, msg("A new link is on its way. Earlier links no longer work."))

@@ -15,6 +15,7 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service
+from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.signoffs.forms.answers import CountersignForm, ReturnToDraftingForm
 from portal.signoffs.rounds.deferral import get_deferrals
 from portal.signoffs.views.base import merge_form_errors
@@ -89,7 +90,7 @@ def refuse(round_id: str) -> ResponseReturnValue:
     keep_signatures = has_choice and form.signatures.data != "discard"
     try:
         db.run(
-            service.return_letter_to_drafting,
+            return_letter_to_drafting,
             form.verify_step_up(),
             round_id=round_id,
             reason=form.reason.data or "",

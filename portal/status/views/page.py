@@ -1,4 +1,5 @@
 """The Status page of a letter, at every stage.
+
 The page's number of SQL statements does not depend on the number of companies.
 """
 
@@ -20,10 +21,12 @@ from portal.correspondence.views.base import get_association_date
 from portal.letters.current_copy import find_copy
 from portal.letters.views.letters import IssueForm
 from portal.signoffs import service as signoffs
+from portal.signoffs.dto import SignoffView
 from portal.signoffs.offline.late_timing import is_late
 from portal.signoffs.offline.queries import list_unconfirmed_answers
 from portal.signoffs.preconditions import get_removal_error
 from portal.signoffs.rounds.frame import list_issuer_ids
+from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.signed_works.confirmation import awaits_titles
 from portal.signoffs.views.base import get_section_headings, get_template_context
 from portal.signoffs.views.countersign import OfficerAction, build_officer_action, deferrals_of
@@ -132,7 +135,7 @@ class _CompanyTable:
                 urls["void"] = build_url("signoffs.void", round_id=round_id, signoff_id=approval.id)
         return urls
 
-    def _find_removable_approval(self, row: CompanyRow) -> signoffs.SignoffView | None:
+    def _find_removable_approval(self, row: CompanyRow) -> SignoffView | None:
         """Return the company's signature, even one for an earlier text, until its letter is numbered."""
         view, answer = row.late_round or self.status.round, row.latest
         is_signed = view and answer and answer.approves and answer.round_id == view.id
@@ -186,7 +189,7 @@ class _CompanyTable:
     @cached_property
     def _roll_ids(self) -> set[str]:
         assert self.status.round is not None
-        return {line.member_id for line in db.fetch(signoffs.get_roll, self.status.round.id)}
+        return {line.member_id for line in db.fetch(get_roll, self.status.round.id)}
 
 
 @route(bp, "/campaigns/<campaign_id>/status", Permission.board_read)

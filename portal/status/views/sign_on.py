@@ -17,6 +17,7 @@ from portal.core.parsing import parse_instant
 from portal.core.permissions import Permission
 from portal.sending.sign_on import queue, review
 from portal.signoffs import service as signoffs
+from portal.signoffs.dto import RoundView
 from portal.signoffs.sign_on.supporters import accept_entry
 from portal.status.views.base import bp
 from portal.web.access import route
@@ -54,7 +55,7 @@ class SignOnSection:
     supporters: _Listing
 
 
-def load_sign_on_section(act: Actor, round_: signoffs.RoundView) -> SignOnSection | None:
+def load_sign_on_section(act: Actor, round_: RoundView) -> SignOnSection | None:
     """Return the pages that the query string selects, or None if the letter never had a sign-on link."""
     if (letter_queue := db.read(queue.find_queue, act, letter_id=round_.letter_id)) is None:
         return None

@@ -13,7 +13,7 @@ from typing import Final
 from portal.core.i18n.messages import msg
 from portal.table_imports.spreadsheets.encodings import decode_text, find_garbled_text
 from portal.table_imports.spreadsheets.notices import Notice
-from portal.table_imports.spreadsheets.separators import SEPARATORS, detect_separator
+from portal.table_imports.spreadsheets.separators import detect_separator
 from portal.table_imports.spreadsheets.table import (
     Grid,
     NumberedRow,
@@ -22,16 +22,6 @@ from portal.table_imports.spreadsheets.table import (
     Table,
     TooManyRowsError,
 )
-
-__all__ = [
-    "MAX_CELL_LENGTH",
-    "MAX_COLUMNS",
-    "MAX_STREAMED_CELL_LENGTH",
-    "SEPARATORS",
-    "parse_text",
-    "read_csv",
-    "stream_csv",
-]
 
 MAX_CELL_LENGTH: Final = 100_000
 """The maximum characters in a cell. An unclosed quote runs into this limit or the end of the file."""

@@ -8,15 +8,12 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.table_imports.spreadsheets.csv_reader import parse_text, read_csv
 from portal.table_imports.spreadsheets.table import (
     MAX_BYTES,
-    Grid,
     ReadError,
     ReadOptions,
     Table,
     TooManyRowsError,
 )
 from portal.table_imports.spreadsheets.workbook_reader import read_sheets
-
-__all__ = ["MAX_BYTES", "Grid", "ReadError", "ReadOptions", "Table", "is_workbook", "open_table", "open_text"]
 
 
 def open_table(data: bytes, how: ReadOptions | None = None, *, max_rows: int) -> Table:

@@ -43,8 +43,6 @@ from portal.table_imports.tables.saved_choices import find_saved_columns
 from portal.table_imports.tables.schema import TableSchema
 from portal.table_imports.tables.values.text import is_ditto
 
-__all__ = ["MappedTable", "ReadError", "map_table", "open_source"]
-
 PREVIEW_ROWS: Final = 12
 """Number of raw rows from the top of a file that the preview shows."""
 TOO_MANY_CELLS: Final = msg(

@@ -13,7 +13,7 @@ from importlib.metadata import version
 from jinja2.bccache import Bucket, BytecodeCache
 
 from portal import __version__
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.files import write_file_atomically
 from portal.core.paths import PACKAGE_DIR
 

@@ -16,8 +16,8 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session, aliased
 
 from portal import db
-from portal.campaigns import service as campaigns
 from portal.campaigns.choices import load_choices
+from portal.campaigns.participation import joined_condition
 from portal.works.claim_rules import resolve_claim
 from portal.works.claims import decisions
 from portal.works.claims.decisions import ClaimHistory
@@ -67,7 +67,7 @@ def _select_current(campaign_id: str, *conditions: sa.ColumnElement[bool]) -> sa
             WorksList.member_id == Submission.member_id,
             (WorksList.state == ListState.submitted) | (WorksList.state == ListState.accepted),
         ),
-        campaigns.joined_condition(Submission.campaign_id, Submission.member_id),
+        joined_condition(Submission.campaign_id, Submission.member_id),
     )
 
 

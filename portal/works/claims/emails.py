@@ -17,7 +17,8 @@ from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import POLICY, Permission
-from portal.members import service as members
+from portal.members.dto import SeatView
+from portal.members.seats.service import list_active_seats
 from portal.works.claims.decisions import write_questions
 from portal.works.claims.derivation import derive_current_claims, filter_public_members
 from portal.works.claims.service import count_open_claims
@@ -80,11 +81,9 @@ def _find_new_claims(session: Session, _act: Actor, *, submission_id: str) -> tu
     return campaign_id, {member_id: count} if count else {}
 
 
-def list_answering_people(
-    session: Session, campaign_id: str, member_id: str
-) -> list[members.SeatView | LinkHolder]:
+def list_answering_people(session: Session, campaign_id: str, member_id: str) -> list[SeatView | LinkHolder]:
     """Return the users and link holders who can make declarations about a member's works."""
-    seats = members.list_active_seats(session, member_id, *POLICY[Permission.claim_mark].roles)
+    seats = list_active_seats(session, member_id, *POLICY[Permission.claim_mark].roles)
     holders = list_link_holders(session, campaign_id, [member_id])
     return [*seats, *(holder for holder in holders if not holder.for_works)]
 

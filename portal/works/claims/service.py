@@ -17,6 +17,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import get_participant, require_joined
 from portal.campaigns.signing_rounds import omits_disputed_works
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
@@ -150,7 +151,7 @@ def list_visible_claims(
     They are derived without the entries that other members withhold, and so reveal nothing about those.
     """
     require_permission(act, Permission.claim_read, member_id=member_id)
-    campaigns.get_participant(session, campaign_id, member_id)
+    get_participant(session, campaign_id, member_id)
     return _load_visible_claims(session, campaign_id, member_id)
 
 
@@ -209,7 +210,7 @@ def _record_answers(
     session: Session, act: Actor, campaign_id: str, member_id: str, answers: Mapping[str, ClaimAnswer | None]
 ) -> int:
     """Record answers by claim key. None means the list's values, unless the member already claims it."""
-    campaigns.require_joined(session, campaign_id, member_id)
+    require_joined(session, campaign_id, member_id)
     if answers:
         # Serialize concurrent answers, so that all of them count towards the limit.
         lock_works_list(session, campaign_id, member_id)

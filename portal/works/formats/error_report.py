@@ -7,9 +7,11 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from portal.table_imports.spreadsheets.formulas import escape_formula
-from portal.table_imports.spreadsheets.reader import Grid, ReadOptions, open_table
+from portal.table_imports.spreadsheets.reader import open_table
+from portal.table_imports.spreadsheets.table import Grid, ReadOptions
 from portal.table_imports.tables.saved_choices import ERROR_COLUMN_HEADER
-from portal.works.formats.spreadsheet import MAX_ROWS, RowProblem
+from portal.works.fields.schema import MAX_ROWS
+from portal.works.formats.row_validation import RowProblem
 from portal.works.formats.spreadsheet_export import write_safe_csv
 
 

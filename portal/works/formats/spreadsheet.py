@@ -23,8 +23,7 @@ from typing import Any, Final
 from portal.core.gc_pause import pause_gc
 from portal.core.i18n.messages import msg
 from portal.table_imports.spreadsheets.notices import Notice
-from portal.table_imports.spreadsheets.reader import MAX_BYTES, ReadError, ReadOptions
-from portal.table_imports.spreadsheets.table import Grid
+from portal.table_imports.spreadsheets.table import Grid, ReadError, ReadOptions
 from portal.table_imports.tables.choices import ImportChoices
 from portal.table_imports.tables.headings import Exactness, HeadingMatcher, normalize_header
 from portal.table_imports.tables.reader import MappedTable, open_source
@@ -41,7 +40,7 @@ from portal.works.fields.columns import (
     WorkField,
     load_synonyms,
 )
-from portal.works.fields.schema import MAX_ROWS, WORKS_SCHEMA
+from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.formats.column_rules import (
@@ -52,52 +51,13 @@ from portal.works.formats.column_rules import (
 )
 from portal.works.formats.confidential_remarks import may_be_confidential, says_confidential
 from portal.works.formats.default_kind import apply_default_kind
-from portal.works.formats.progress import RowProgressCallback, ignore_progress, iter_with_progress
+from portal.works.formats.progress import RowProgressCallback, ignore_progress
 from portal.works.formats.row_validation import (
-    MAX_INVALID_ROWS,
-    MAX_PROBLEMS,
     RawInvalidRow,
     RowProblem,
     RowValidator,
 )
-from portal.works.formats.spreadsheet_export import (
-    EXPORTED_COLUMNS,
-    template_csv,
-    work_to_cells,
-    write_csv,
-    write_safe_csv,
-    write_xlsx,
-)
 from portal.works.formats.unknown_header import map_works_table
-
-__all__ = [
-    "EXPORTED_COLUMNS",
-    "MAX_BYTES",
-    "MAX_INVALID_ROWS",
-    "MAX_PROBLEMS",
-    "MAX_ROWS",
-    "SMALL_ROWS",
-    "WORKS_SCHEMA",
-    "ColumnMapping",
-    "RawInvalidRow",
-    "ReadError",
-    "ReadOptions",
-    "ReadResult",
-    "RowProblem",
-    "RowProgressCallback",
-    "WorkField",
-    "WorksImportOptions",
-    "ignore_progress",
-    "import_options_from_json",
-    "is_small_file",
-    "iter_with_progress",
-    "read_works_file",
-    "template_csv",
-    "work_to_cells",
-    "write_csv",
-    "write_safe_csv",
-    "write_xlsx",
-]
 
 SMALL_ROWS: Final = 2_000
 SMALL_BYTES: Final = 512 << 10
@@ -240,7 +200,7 @@ def _count_sheet_rows(archive: zipfile.ZipFile, name: str, max_size: int) -> int
 def read_works_file(
     data: bytes, told: RowProgressCallback = ignore_progress, wanted: WorksImportOptions | None = None
 ) -> ReadResult:
-    """Read a works list of at most 64 MB, in any format that `portal.table_imports.spreadsheets.reader` opens.
+    """Read a works list of at most 64 MB, in any format that `table_imports.spreadsheets` opens.
 
     *told* receives the progress in rows. Raise `ReadError` if the file cannot be read at all.
     """

@@ -13,6 +13,8 @@ from sqlalchemy.orm import Session, object_session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import ensure_joined, get_participant, require_joined
+from portal.campaigns.works_setting import require_collects_works
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
@@ -24,9 +26,9 @@ from portal.jobs import queue
 from portal.works import remarks
 from portal.works.dto import ListView, NumberedRow, RowsPage, UploadView
 from portal.works.fields.columns import WorkField
+from portal.works.fields.schema import MAX_ROWS
 from portal.works.fields.validation import WorkColumns, parse_work_row
 from portal.works.fields.work import WorkListing, WorkRow
-from portal.works.formats.spreadsheet import MAX_ROWS
 from portal.works.lists import totals, undo
 from portal.works.lists.earlier_restrictions import inherit_listings
 from portal.works.lists.signed import require_list_unlocked
@@ -66,7 +68,7 @@ DEFAULT_CONSENT: Final = WorkListing.addressee
 def get_works_list(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> ListView:
     """Return a member's list. Raise `NotFound` unless the actor belongs to that member or is staff."""
     require_permission(act, Permission.works_read, member_id=member_id)
-    campaigns.get_participant(session, campaign_id, member_id)
+    get_participant(session, campaign_id, member_id)
     return _load_list_view(session, campaign_id, member_id, for_staff=act.is_staff)
 
 
@@ -441,7 +443,7 @@ def require_draft_owner(
     require_permission(act, permission, member_id=member_id)
     if act.member_id is None and act.person_id is not None:
         raise NotFound
-    campaigns.get_participant(session, campaign_id, member_id)
+    get_participant(session, campaign_id, member_id)
 
 
 def find_own_list(
@@ -475,8 +477,8 @@ def lock_or_create_list(session: Session, act: Actor, campaign_id: str, member_i
 
     Raise `SignedListError` if the company has signed and the actor cannot sign.
     """
-    campaigns.require_joined(session, campaign_id, member_id, or_invited=True)
-    campaigns.ensure_joined(session, act, campaign_id, member_id)
+    require_joined(session, campaign_id, member_id, or_invited=True)
+    ensure_joined(session, act, campaign_id, member_id)
     row = read_list(session, campaign_id, member_id)
     if row is None:
         row = WorksList(
@@ -491,7 +493,7 @@ def lock_or_create_list(session: Session, act: Actor, campaign_id: str, member_i
         )
         # The lock keeps staff from turning works lists off while the first list is being created.
         campaigns.lock_campaign(session, campaign_id)
-        campaigns.require_collects_works(session, campaign_id)
+        require_collects_works(session, campaign_id)
         session.add(row)
         session.flush()
     locked = db.lock_row(session, WorksList, row.id)

@@ -1,7 +1,7 @@
 """Keep a company's users who cannot sign from changing the list that it has signed.
 
-`require_list_unlocked` guards every change, except staff's removals, which `portal.signoffs.signed_works.removal`
-decides.
+`require_list_unlocked` guards every change, except staff's removals, which
+`portal.signoffs.signed_works.removal` decides.
 """
 
 from __future__ import annotations

@@ -28,6 +28,7 @@ from portal.core.gc_pause import pause_gc
 from portal.core.i18n.messages import LazyMessage, message_from_json, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
+from portal.table_imports.spreadsheets.table import ReadOptions
 from portal.table_imports.tables.report import ImportReport
 from portal.table_imports.tables.saved_choices import build_saved_key
 from portal.table_imports.tables.serialization import (
@@ -40,13 +41,9 @@ from portal.works import remarks
 from portal.works.dto import UploadPreview, UploadView
 from portal.works.fields.columns import TITLE_FIELDS, ColumnMapping, WorkField
 from portal.works.fields.validation import WorkColumns
-from portal.works.formats.spreadsheet import (
-    ReadOptions,
-    ReadResult,
-    RowProblem,
-    RowProgressCallback,
-    ignore_progress,
-)
+from portal.works.formats.progress import RowProgressCallback, ignore_progress
+from portal.works.formats.row_validation import RowProblem
+from portal.works.formats.spreadsheet import ReadResult
 from portal.works.lists import undo
 from portal.works.lists.earlier_restrictions import carry_restrictions
 from portal.works.lists.marked_rows import keep_marked_works

@@ -20,6 +20,8 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.tasks import service as tasks
+from portal.tasks.dto import NextLink, ProgressUnit, TaskStep
+from portal.tasks.runner import TaskHandler, TaskProgress, TaskResult, TempFileStore
 from portal.works.claims.emails import list_answering_people
 from portal.works.fields.work import WorkRow
 from portal.works.published_lists import service
@@ -93,9 +95,9 @@ def enqueue_preview(session: Session, act: Actor, *, upload: ListUpload) -> str:
         kind=PREVIEW_TASK,
         key=f"{PREVIEW_TASK}:{digest_of([upload.campaign_id, upload.key])}",
         title=msg("Read the list “%(name)s”", name=upload.name),
-        steps=(tasks.TaskStep(msg("Read file")),),
+        steps=(TaskStep(msg("Read file")),),
         payload={"upload": asdict(upload)},
-        onward=tasks.NextLink(path, msg("Continue")),
+        onward=NextLink(path, msg("Continue")),
         given=upload.digests[0],
     )
 
@@ -119,11 +121,11 @@ def enqueue_check(session: Session, act: Actor, *, upload: ListUpload) -> str:
         key=f"{CHECK_TASK}:{digest_of(asdict(upload))}",
         title=msg("Check works against “%(name)s”", name=upload.name),
         steps=(
-            tasks.TaskStep(msg("Read file")),
-            tasks.TaskStep(msg("Compare works"), 9, tasks.ProgressUnit.rows),
+            TaskStep(msg("Read file")),
+            TaskStep(msg("Compare works"), 9, ProgressUnit.rows),
         ),
         payload=asdict(upload),
-        onward=tasks.NextLink(
+        onward=NextLink(
             f"/campaigns/{upload.campaign_id}/works/published-list?upload={upload.key}", msg("View results")
         ),
         given=upload.digests[0],
@@ -135,22 +137,22 @@ def is_check_running(session: Session, campaign_id: str) -> bool:
     return any(item["campaign_id"] == campaign_id for item in tasks.list_open_payloads(session, CHECK_TASK))
 
 
-def make_preview_handler(files: tasks.TempFileStore) -> tasks.TaskHandler:
+def make_preview_handler(files: TempFileStore) -> TaskHandler:
     """Return the handler that stores a list's first rows with its task."""
 
-    def run(_act: Actor, payload: Mapping[str, Any], _progress: tasks.TaskProgress) -> tasks.TaskResult:
+    def run(_act: Actor, payload: Mapping[str, Any], _progress: TaskProgress) -> TaskResult:
         with _copy_to_disk(files, ListUpload(**payload["upload"])) as paths:
             sample = read_sample(paths)
         message = msg("Next, choose the columns to compare.")
-        return tasks.TaskResult(lambda _session, _act: message, output={"sample": sample})
+        return TaskResult(lambda _session, _act: message, output={"sample": sample})
 
     return run
 
 
-def make_check_handler(files: tasks.TempFileStore) -> tasks.TaskHandler:
+def make_check_handler(files: TempFileStore) -> TaskHandler:
     """Return the task handler. It holds no lock while comparing; the final transaction saves the results."""
 
-    def run(act: Actor, payload: Mapping[str, Any], progress: tasks.TaskProgress) -> tasks.TaskResult:
+    def run(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         progress.step(0)
         upload = ListUpload(**payload)
         with _copy_to_disk(files, upload) as paths:
@@ -161,7 +163,7 @@ def make_check_handler(files: tasks.TempFileStore) -> tasks.TaskHandler:
 
 
 @contextmanager
-def _copy_to_disk(files: tasks.TempFileStore, upload: ListUpload) -> Iterator[list[Path]]:
+def _copy_to_disk(files: TempFileStore, upload: ListUpload) -> Iterator[list[Path]]:
     with TemporaryDirectory(prefix="rensho-list-") as folder:
         paths = {digest: Path(folder, str(number)) for number, digest in enumerate(upload.digests, 1)}
         for digest, path in paths.items():
@@ -180,7 +182,7 @@ def read_sample(paths: Sequence[Path]) -> dict[str, Any]:
 
 def compare_files(
     act: Actor, upload: ListUpload, paths: Sequence[Path], progress: Callable[[int, int | None], None]
-) -> tasks.TaskResult:
+) -> TaskResult:
     """Compare the submitted works with the files. The result's ``last`` saves the check and emails members.
 
     Raises `ReadError` if the list is unreadable, is too large or has nothing to compare.
@@ -218,10 +220,10 @@ def compare_files(
             found=len(found),
         )
 
-    return tasks.TaskResult(finish)
+    return TaskResult(finish)
 
 
-def save_comparison(session: Session, act: Actor, *, result: tasks.TaskResult) -> LazyMessage:
+def save_comparison(session: Session, act: Actor, *, result: TaskResult) -> LazyMessage:
     """Save a result of `compare_files` outside a background task, and return its summary."""
     return result.last(session, act)
 

@@ -19,16 +19,8 @@ from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.tasks import service as tasks
-from portal.tasks.service import (
-    NextLink,
-    ProgressUnit,
-    TaskFile,
-    TaskHandler,
-    TaskProgress,
-    TaskResult,
-    TaskStep,
-    TempFileStore,
-)
+from portal.tasks.dto import NextLink, ProgressUnit, TaskFile, TaskStep
+from portal.tasks.runner import TaskHandler, TaskProgress, TaskResult, TempFileStore
 from portal.works.fields.columns import COLUMN_HEADERS, WorkField
 from portal.works.fields.validation import WorkColumns, apply_default_consent
 from portal.works.formats.spreadsheet import SMALL_ROWS

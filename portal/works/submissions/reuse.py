@@ -11,7 +11,7 @@ from dataclasses import replace
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import ensure_joined
 from portal.core.actor import Actor
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
@@ -131,7 +131,7 @@ def submit_for_member(
     consent: WorkListing,
 ) -> SubmissionView:
     """Submit *rows* as provided by staff. Raise `Conflict` rather than replace the member's own list."""
-    campaigns.ensure_joined(session, act, campaign_id, member_id)
+    ensure_joined(session, act, campaign_id, member_id)
     lists.lock_or_create_list(session, act, campaign_id, member_id)
     if has_own_list(session, campaign_id, member_id):
         raise Conflict(msg("This company has started its own list, which staff cannot replace."))

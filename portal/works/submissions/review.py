@@ -8,8 +8,8 @@ from typing import Any, Final
 from sqlalchemy.orm import Session
 
 from portal.audit import log
-from portal.campaigns import service as campaigns
 from portal.campaigns.member_emails import list_link_holders, notify_people
+from portal.campaigns.participation import get_participant
 from portal.campaigns.sharing import require_shareable
 from portal.campaigns.signing_rounds import can_list_reach_letter
 from portal.core.actor import Actor, require_permission
@@ -18,7 +18,7 @@ from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, V
 from portal.core.i18n.messages import msg
 from portal.core.permissions import POLICY, Permission
 from portal.core.state_machine import transition
-from portal.members import service as members
+from portal.members.seats.service import list_active_seats
 from portal.works import remarks
 from portal.works.dto import NumberedRow, SubmissionView
 from portal.works.lists.service import lock_works_list, read_list
@@ -134,7 +134,7 @@ def _notify_returned(
     session: Session, act: Actor, row: WorksList, submission_id: str, remark_count: int
 ) -> None:
     """Email each of the member's people who can edit the list."""
-    seats = [seat for seat in members.list_active_seats(session, row.member_id) if can_edit_works(seat.roles)]
+    seats = [seat for seat in list_active_seats(session, row.member_id) if can_edit_works(seat.roles)]
     notify_people(
         session,
         act,
@@ -204,7 +204,7 @@ def get_submission_remarks(
 def list_own_remarks(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> Sequence[Remark]:
     """Return the remarks on the member's returned list, until it is submitted again."""
     require_permission(act, Permission.works_read, member_id=member_id)
-    campaigns.get_participant(session, campaign_id, member_id)
+    get_participant(session, campaign_id, member_id)
     row = read_list(session, campaign_id, member_id)
     if row is None or act.is_staff or row.state not in {ListState.draft, ListState.returned}:
         return ()

@@ -15,7 +15,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import get_participant, require_joined
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, NotFound, StaleDataError, ValidationError
@@ -97,7 +97,7 @@ def preview_submission_digests(
 ) -> tuple[Mapping[WorkListing, str], int]:
     """Return the digest that submitting would produce for each default consent, and the row count."""
     require_permission(act, Permission.works_submit, member_id=member_id)
-    campaigns.get_participant(session, campaign_id, member_id)
+    get_participant(session, campaign_id, member_id)
     works_list = find_list(session, campaign_id, member_id)
     columns = (
         _load_draft_columns(session, works_list)
@@ -148,7 +148,7 @@ def submit_list(
     `ValidationError` if it is empty or still has invalid rows.
     """
     require_permission(act, Permission.works_submit, member_id=member_id)
-    campaigns.require_joined(session, campaign_id, member_id)
+    require_joined(session, campaign_id, member_id)
     if consent not in set(WorkListing):
         raise ValidationError([FieldError("consent", msg("Choose where your works may be listed."))])
     works_list = lock_works_list(session, campaign_id, member_id)
@@ -321,7 +321,7 @@ def list_submission_history(
 ) -> tuple[SubmissionView, ...]:
     """Return a member's submissions, newest first. ``state`` is meaningful only for the first."""
     require_permission(act, Permission.works_read, member_id=member_id)
-    campaigns.get_participant(session, campaign_id, member_id)
+    get_participant(session, campaign_id, member_id)
     works_list = find_list(session, campaign_id, member_id)
     rows = session.scalars(
         sa.select(Submission)

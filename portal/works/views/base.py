@@ -11,6 +11,7 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.choices import load_choices
+from portal.campaigns.works_setting import NO_WORKS_MESSAGE
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import LazyMessage, msg
@@ -45,7 +46,7 @@ def reject_campaign_without_works() -> None:
     if campaign_id := (request.view_args or {}).get("campaign_id"):
         act = current_actor()
         if not db.read(campaigns.get_campaign, act, campaign_id).collects_works:
-            raise Conflict(campaigns.NO_WORKS_MESSAGE)
+            raise Conflict(NO_WORKS_MESSAGE)
 
 
 @bp.before_request

@@ -15,14 +15,21 @@ from portal.core.actor import Actor
 from portal.core.errors import Conflict, NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.registry.service import member_names
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_errors import to_form_errors
 from portal.web.parameters import get_int_parameter
 from portal.web.responses import flash_and_redirect
-from portal.works import service
 from portal.works.claim_rules import DIFFERENT_WORKS, NOT_OURS, ClaimState, MemberClaimStatus
+from portal.works.claims.emails import ask_claimants, find_askable_claims
+from portal.works.claims.service import (
+    answer_claims,
+    list_visible_claims,
+    list_work_claims,
+    mark_joint,
+    settle_claims,
+)
 from portal.works.dto import OwnClaim
 from portal.works.forms import ClaimAnswerForm, SettleForm
 from portal.works.lists.signed import explain_list_lock
@@ -62,7 +69,7 @@ def claims(campaign_id: str) -> ResponseReturnValue:
     act = current_actor()
     if act.is_staff:
         return _render_staff_claims(act, campaign_id, SettleForm())
-    member_claims = db.read(service.list_visible_claims, act, **member_scope(act, campaign_id))
+    member_claims = db.read(list_visible_claims, act, **member_scope(act, campaign_id))
     context = _paginate(sorted(member_claims, key=lambda item: not item.needs_action))
     return render_page(
         "own_claims",
@@ -95,17 +102,17 @@ def mark(campaign_id: str) -> ResponseReturnValue:
     selected = _get_own_claims(act, campaign_id, request.form.getlist("key"))
     arguments = {**member_scope(act, campaign_id), "keys": [item.key for item in selected]}
     if request.form.get("do") == "none":
-        count = db.run(service.answer_claims, act, **arguments, answer=NOT_OURS)
+        count = db.run(answer_claims, act, **arguments, answer=NOT_OURS)
         message = msg_plural(
             "%(n)s work marked as not yours.",
             "%(n)s works marked as not yours.",
             count,
         )
     elif request.form.get("do") == "different":
-        count = db.run(service.answer_claims, act, **arguments, answer=DIFFERENT_WORKS)
+        count = db.run(answer_claims, act, **arguments, answer=DIFFERENT_WORKS)
         message = msg_plural("%(n)s work marked as different.", "%(n)s works marked as different.", count)
     else:
-        count = db.run(service.mark_joint, act, **arguments)
+        count = db.run(mark_joint, act, **arguments)
         message = msg_plural(
             "%(n)s work marked as jointly owned.",
             "%(n)s works marked as jointly owned.",
@@ -138,7 +145,7 @@ def answer_claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
         return _render_claim(act, campaign_id, own_claim, form, status=422)
     scope = member_scope(act, campaign_id)
     try:
-        db.run(service.answer_claims, act, **scope, keys=[claim_key], answer=form.answer(own_claim.row))
+        db.run(answer_claims, act, **scope, keys=[claim_key], answer=form.answer(own_claim.row))
     except Conflict as error:
         return _render_claim(act, campaign_id, own_claim, form, error, error.status)
     return flash_and_redirect(msg("Answer saved."), ".claims", campaign_id=campaign_id)
@@ -146,7 +153,7 @@ def answer_claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
 
 def _get_own_claims(act: Actor, campaign_id: str, keys: Sequence[str]) -> list[OwnClaim]:
     """Return the claims with these keys. A key can be guessed, so a hidden claim looks like a missing one."""
-    member_claims = db.read(service.list_visible_claims, act, **member_scope(act, campaign_id))
+    member_claims = db.read(list_visible_claims, act, **member_scope(act, campaign_id))
     by_key = {item.key: item for item in member_claims}
     if not by_key.keys() >= set(keys):
         raise NotFound(msg("This work needs no answer from your company."))
@@ -180,17 +187,17 @@ def _render_claim(
 def _render_staff_claims(
     act: Actor, campaign_id: str, form: SettleForm, error: PortalError | None = None, status: int = 200
 ) -> ResponseReturnValue:
-    all_claims = db.read(service.list_work_claims, act, campaign_id=campaign_id)
+    all_claims = db.read(list_work_claims, act, campaign_id=campaign_id)
     context = _paginate(sorted(all_claims, key=lambda item: item.is_resolved))
     ids = {member_id for item in context["claims"] for member_id in item.rows}
-    names = db.fetch(members.member_names, ids)
+    names = db.fetch(member_names, ids)
     return render_page(
         "claims",
         act,
         campaign_id,
         **context,
         names=names,
-        askable=db.fetch(service.find_askable_claims, campaign_id),
+        askable=db.fetch(find_askable_claims, campaign_id),
         omits_disputed=db.fetch(omits_disputed_works, campaign_id),
         form=form,
         problems=to_form_errors(error) if error else (),
@@ -217,7 +224,7 @@ def settle(campaign_id: str) -> ResponseReturnValue:
         "different": request.form.get("do") == "different",
     }
     try:
-        count = db.run(service.settle_claims, act, campaign_id=campaign_id, **arguments)
+        count = db.run(settle_claims, act, campaign_id=campaign_id, **arguments)
     except (ValidationError, Conflict) as error:
         return _render_staff_claims(act, campaign_id, form, error, error.status)
     message = msg_plural("Ownership resolved for %(n)s work.", "Ownership resolved for %(n)s works.", count)
@@ -228,7 +235,7 @@ def _ask_companies(
     act: Actor, campaign_id: str, form: SettleForm, keys: Sequence[str]
 ) -> ResponseReturnValue:
     try:
-        count = db.run(service.ask_claimants, act, campaign_id=campaign_id, keys=keys)
+        count = db.run(ask_claimants, act, campaign_id=campaign_id, keys=keys)
     except Conflict as error:
         return _render_staff_claims(act, campaign_id, form, error, error.status)
     message = msg_plural("%(n)s company has been asked.", "%(n)s companies have been asked.", count)

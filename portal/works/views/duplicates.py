@@ -19,7 +19,7 @@ from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.parameters import require_form_number
 from portal.web.responses import flash_and_redirect, flash_undo_and_redirect
-from portal.works import service, tasks
+from portal.works import tasks
 from portal.works.fields.columns import COLUMN_HEADERS, WorkField
 from portal.works.fields.territories import get_territory_name
 from portal.works.fields.work import (
@@ -32,6 +32,7 @@ from portal.works.fields.work import (
     format_share,
 )
 from portal.works.lists import duplicates
+from portal.works.lists.service import get_works_list
 from portal.works.matching.diff import COMPARED_FIELDS
 from portal.works.views.base import bp, is_for_statement, member_scope, redirect_to_task, render_page
 
@@ -68,7 +69,7 @@ def show_doubles(campaign_id: str) -> ResponseReturnValue:
             )
             for pair in result.pairs
         ],
-        list=db.read(service.get_works_list, act, **scope),
+        list=db.read(get_works_list, act, **scope),
     )
 
 

@@ -17,7 +17,6 @@ from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_recovery import preserve_fields
 from portal.web.parameters import get_int_parameter, require_form_number
-from portal.works import service
 from portal.works.fields import cell_parsers, cell_text, identifier_cells
 from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import TITLE_FIELDS, WorkField
@@ -25,6 +24,7 @@ from portal.works.fields.identifiers import SCHEME_NAMES, IdentifierScheme
 from portal.works.fields.work import WorkKind
 from portal.works.forms import WorkForm
 from portal.works.lists import invalid_rows
+from portal.works.lists.service import get_works_list
 from portal.works.views.base import bp, is_for_statement, member_scope, render_page
 from portal.works.views.lists import get_error_location, redirect_to_list_with_undo, save_work_form
 
@@ -34,8 +34,8 @@ def to_mend(campaign_id: str) -> ResponseReturnValue:
     """List the invalid rows."""
     act, page = current_actor(), get_int_parameter("page", 1, most=99_999)
     scope = member_scope(act, campaign_id)
-    rows, total = db.read(service.list_invalid_rows, act, **scope, page=page)
-    view = db.read(service.get_works_list, act, **scope)
+    rows, total = db.read(invalid_rows.list_invalid_rows, act, **scope, page=page)
+    view = db.read(get_works_list, act, **scope)
     pages = max(1, -(-total // invalid_rows.INVALID_ROWS_PAGE_SIZE))
     return render_page("mend", act, campaign_id, rows=rows, found=total, page=page, pages=pages, list=view)
 
@@ -46,13 +46,13 @@ def mend(campaign_id: str, number: int) -> ResponseReturnValue:
     """Edit an invalid row in the work form. Saving turns it into a work."""
     act = current_actor()
     scope = member_scope(act, campaign_id)
-    row = db.read(service.get_invalid_row, act, **scope, number=number)
+    row = db.read(invalid_rows.get_invalid_row, act, **scope, number=number)
     defaults = WorkForm.get_initial_data(row.target.row) if row.target else {"kind": WorkKind.other.value}
     initial = {**defaults, **_to_form_data(row.cells)}
     target = row.target.number if row.target else None
-    form = WorkForm(
-        data={**initial, "version": db.read(service.get_works_list, act, **scope).version}
-    ).prepare(for_statement=is_for_statement(act, campaign_id))
+    form = WorkForm(data={**initial, "version": db.read(get_works_list, act, **scope).version}).prepare(
+        for_statement=is_for_statement(act, campaign_id)
+    )
     problems = tuple(
         FieldError(get_error_location(FieldError(column.value, message)) if column else "", message)
         for column, message in row.problems

@@ -9,12 +9,13 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import list_participants
 from portal.campaigns.signing_rounds import can_list_reach_letter
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, PortalError, StaleDataError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.registry.service import load_members
 from portal.web.access import route
 from portal.web.components.table_view import get_table_listing
 from portal.web.components.tables import TablePage
@@ -22,12 +23,20 @@ from portal.web.context import current_actor, current_language
 from portal.web.form_recovery import preserve_fields
 from portal.web.parameters import require_form_number
 from portal.web.responses import flash_and_redirect, flash_undo_and_redirect
-from portal.works import filters, service, stats, tasks
+from portal.works import filters, stats, tasks
+from portal.works.claims.service import count_open_claims, list_visible_claims
+from portal.works.fields.work import WorkListing
 from portal.works.formats import spreadsheet
 from portal.works.forms import SubmitListForm, UploadForm, WorkForm
+from portal.works.lists import service as lists_service
+from portal.works.lists.service import get_draft_page, get_row, get_works_list, save_row, undo_last_change
 from portal.works.lists.signed import SignedListError
-from portal.works.submissions.latest import mark_reopened
+from portal.works.remarks import Remark
+from portal.works.submissions.changes import get_list_changes
+from portal.works.submissions.latest import get_latest_submissions, mark_reopened
 from portal.works.submissions.removal import map_shortenings
+from portal.works.submissions.review import list_own_remarks
+from portal.works.submissions.service import preview_submission_digests, submit_list
 from portal.works.views import charts
 from portal.works.views.base import (
     COLUMN_LABELS,
@@ -53,16 +62,14 @@ def render_list_page(
 ) -> ResponseReturnValue:
     """Render the member's own list with the upload form and the last upload's error, *refused*."""
     scope = member_scope(act, campaign_id)
-    remarks = db.read(service.list_own_remarks, act, **scope)
+    remarks = db.read(list_own_remarks, act, **scope)
     table, row_remarks = (
         get_table_listing(filters.REMARKED_WORKS_TABLE if remarks else filters.WORKS_TABLE),
         _remarks_by_row(remarks),
     )
     only = sorted(row_remarks) if table.wanted.get_filter("remarks") else None
-    rows_page = db.read(
-        service.get_draft_page, act, **scope, **filters.works_query_args(table.wanted), only=only
-    )
-    saved = db.read(service.get_works_list, act, **scope)
+    rows_page = db.read(get_draft_page, act, **scope, **filters.works_query_args(table.wanted), only=only)
+    saved = db.read(get_works_list, act, **scope)
     latest = saved.submission
     page = render_page(
         "show",
@@ -71,7 +78,7 @@ def render_list_page(
         list=saved,
         page=rows_page,
         table=table.with_page(TablePage(rows_page.rows, rows_page.page, rows_page.pages, rows_page.found)),
-        claims=db.read(service.list_visible_claims, act, **scope),
+        claims=db.read(list_visible_claims, act, **scope),
         remarks=remarks,
         at_rows=row_remarks,
         chart=charts.build_kind_year_chart(db.read(stats.draft_works_stats, act, **scope)),
@@ -84,7 +91,7 @@ def render_list_page(
     return page, status
 
 
-def _remarks_by_row(remarks: Sequence[service.Remark]) -> dict[int, service.Remark]:
+def _remarks_by_row(remarks: Sequence[Remark]) -> dict[int, Remark]:
     """Index the remarks on works that are still in the draft by row number."""
     return {remark.place: remark for remark in remarks if remark.place is not None}
 
@@ -93,11 +100,11 @@ def _render_staff_overview(act: Actor, campaign_id: str) -> ResponseReturnValue:
     db.read(campaigns.get_campaign, act, campaign_id)
     joined = [
         participant.member_id
-        for participant in db.fetch(campaigns.list_participants, campaign_id)
+        for participant in db.fetch(list_participants, campaign_id)
         if participant.state in {"invited", "joined"}
     ]
-    views = db.fetch(members.load_members, joined)
-    submissions = db.fetch(mark_reopened, db.fetch(service.get_latest_submissions, campaign_id))
+    views = db.fetch(load_members, joined)
+    submissions = db.fetch(mark_reopened, db.fetch(get_latest_submissions, campaign_id))
     lists = [
         filters.MemberListRow(
             member_id, member.names, member.reading, member.category, member.kind, submissions.get(member_id)
@@ -113,7 +120,7 @@ def _render_staff_overview(act: Actor, campaign_id: str) -> ResponseReturnValue:
         lists=table_page.rows,
         joined=len(joined),
         table=table.with_page(table_page),
-        claims=db.fetch(service.count_open_claims, campaign_id),
+        claims=db.fetch(count_open_claims, campaign_id),
     )
 
 
@@ -141,13 +148,11 @@ def _handle_work_form(campaign_id: str, number: int | None) -> ResponseReturnVal
     act = current_actor()
     scope = member_scope(act, campaign_id)
     initial = (
-        {}
-        if number is None
-        else WorkForm.get_initial_data(db.read(service.get_row, act, **scope, number=number).row)
+        {} if number is None else WorkForm.get_initial_data(db.read(get_row, act, **scope, number=number).row)
     )
-    form = WorkForm(
-        data={**initial, "version": db.read(service.get_works_list, act, **scope).version}
-    ).prepare(for_statement=is_for_statement(act, campaign_id))
+    form = WorkForm(data={**initial, "version": db.read(get_works_list, act, **scope).version}).prepare(
+        for_statement=is_for_statement(act, campaign_id)
+    )
     problems: tuple[FieldError, ...] = ()
     status = 422
     if form.validate_on_submit():
@@ -162,7 +167,7 @@ def _handle_work_form(campaign_id: str, number: int | None) -> ResponseReturnVal
             return _render_table_row(campaign_id, number)
         template = "row_inline"
         form.add_id_suffix(f"-{number}")  # Several rows can be edited at once.
-    remark = _remarks_by_row(db.read(service.list_own_remarks, act, **scope)).get(number or 0)
+    remark = _remarks_by_row(db.read(list_own_remarks, act, **scope)).get(number or 0)
     page = render_page(template, act, campaign_id, form=form, number=number, problems=problems, remark=remark)
     return page, status if form.errors or problems else 200
 
@@ -181,7 +186,7 @@ def save_work_form(
     """
     try:
         db.run(
-            service.save_row,
+            save_row,
             act,
             **here,
             cells=form.cells(),
@@ -198,7 +203,7 @@ def save_work_form(
         if isinstance(error, StaleDataError):
             problems += (FieldError("", msg("To apply your change anyway, save again.")),)
             form.version.raw_data = None
-            form.version.data = db.read(service.get_works_list, act, **here).version
+            form.version.data = db.read(get_works_list, act, **here).version
         return problems, error.status
     return (), 200
 
@@ -216,9 +221,9 @@ def _render_table_row(campaign_id: str, number: int, *, saved: bool = False) -> 
         "row_line",
         act,
         campaign_id,
-        numbered=db.read(service.get_row, act, **scope, number=number),
-        list=db.read(service.get_works_list, act, **scope),
-        at_rows=_remarks_by_row(db.read(service.list_own_remarks, act, **scope)),
+        numbered=db.read(get_row, act, **scope, number=number),
+        list=db.read(get_works_list, act, **scope),
+        at_rows=_remarks_by_row(db.read(list_own_remarks, act, **scope)),
         saved=saved,
     )
 
@@ -229,13 +234,13 @@ def _render_table_row(campaign_id: str, number: int, *, saved: bool = False) -> 
 def delete_row(campaign_id: str, number: int) -> ResponseReturnValue:
     """Delete a work from the list."""
     act, version = current_actor(), require_form_number("version")
-    db.run(service.delete_row, act, **member_scope(act, campaign_id), number=number, shown=version)
+    db.run(lists_service.delete_row, act, **member_scope(act, campaign_id), number=number, shown=version)
     return redirect_to_list_with_undo(msg("Work removed from the list."), act, campaign_id)
 
 
 def redirect_to_list_with_undo(sentence: LazyMessage, act: Actor, campaign_id: str) -> ResponseReturnValue:
     """Redirect to the list with a confirmation message and an undo button."""
-    view = db.read(service.get_works_list, act, **member_scope(act, campaign_id))
+    view = db.read(get_works_list, act, **member_scope(act, campaign_id))
     undo_url = url_for(".undo", campaign_id=campaign_id)
     return flash_undo_and_redirect(
         sentence, undo_url, {"version": str(view.version)}, ".show", campaign_id=campaign_id
@@ -246,7 +251,7 @@ def redirect_to_list_with_undo(sentence: LazyMessage, act: Actor, campaign_id: s
 def undo(campaign_id: str) -> ResponseReturnValue:
     """Undo the list's last change."""
     act, version = current_actor(), require_form_number("version")
-    db.run(service.undo_last_change, act, **member_scope(act, campaign_id), shown=version)
+    db.run(undo_last_change, act, **member_scope(act, campaign_id), shown=version)
     return flash_and_redirect(msg("Last change undone."), ".show", campaign_id=campaign_id)
 
 
@@ -255,7 +260,7 @@ def submit(campaign_id: str) -> ResponseReturnValue:
     """Review the list and submit it."""
     act = current_actor()
     scope = member_scope(act, campaign_id)
-    view = db.read(service.get_works_list, act, **scope)
+    view = db.read(get_works_list, act, **scope)
     last_choice = view.consent.value if view.submission and not view.submission.by_staff else None
     form = SubmitListForm(data={"version": view.version, "consent": last_choice}).prepare(
         for_statement=is_for_statement(act, campaign_id)
@@ -264,12 +269,12 @@ def submit(campaign_id: str) -> ResponseReturnValue:
         arguments = {"consent": form.consent.data, "shown": form.version.data}
         if (task_id := db.run(tasks.enqueue_submit_list, act, **scope, **arguments)) is not None:
             return redirect_to_task(task_id)
-        submission = db.run(service.submit_list, act, **scope, **arguments)
+        submission = db.run(submit_list, act, **scope, **arguments)
         return flash_and_redirect(tasks.submission_message(submission), ".show", campaign_id=campaign_id)
-    digests: Mapping[service.WorkListing, str] = {}
+    digests: Mapping[WorkListing, str] = {}
     # A long list's digest takes seconds, so it is shown only after submitting.
     if view.count <= spreadsheet.SMALL_ROWS:
-        digests, _count = db.read(service.preview_submission_digests, act, **scope)
-    changes = db.read(service.get_list_changes, act, **scope)
+        digests, _count = db.read(preview_submission_digests, act, **scope)
+    changes = db.read(get_list_changes, act, **scope)
     page = render_page("submit", act, campaign_id, form=form, list=view, digests=digests, changes=changes)
     return page, form.status_code

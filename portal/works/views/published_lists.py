@@ -16,7 +16,7 @@ from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, PortalError
 from portal.core.i18n.messages import get_localized_text, message_from_json, msg
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.registry.service import member_names
 from portal.web.access import route
 from portal.web.components.table_view import get_table_listing
 from portal.web.components.tables import (
@@ -110,7 +110,7 @@ def _render_results(
         possible_count=counts[Outcome.possible],
         results=page.rows,
         table=table.with_page(page),
-        names=db.fetch(members.member_names, {result.member_id for result in page.rows}),
+        names=db.fetch(member_names, {result.member_id for result in page.rows}),
         for_staff=act.is_staff,
         form=form,
         can_change_columns=can_change_columns,
@@ -133,7 +133,7 @@ def _load_page(
 
 
 def _write_csv(results: Sequence[Result]) -> bytes:
-    names = db.fetch(members.member_names, {result.member_id for result in results})
+    names = db.fetch(member_names, {result.member_id for result in results})
     language = current_language()
     rows: list[Sequence[str | int]] = [[heading.render(language) for heading in _CSV_HEADER]]
     for result in results:

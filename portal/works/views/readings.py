@@ -19,8 +19,8 @@ from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.parameters import get_int_parameter
 from portal.web.responses import flash_undo_and_redirect
-from portal.works import service
 from portal.works.lists import missing_readings
+from portal.works.lists.service import get_works_list
 from portal.works.views.base import bp, member_scope, render_page
 
 
@@ -42,7 +42,7 @@ def readings(campaign_id: str) -> ResponseReturnValue:
     act = current_actor()
     scope, after = member_scope(act, campaign_id), get_int_parameter("after", 0)
     missing = db.read(missing_readings.list_missing_readings, act, **scope, after=after)
-    version = db.read(service.get_works_list, act, **scope).version
+    version = db.read(get_works_list, act, **scope).version
     form = _build_form(missing, version)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
@@ -82,7 +82,7 @@ def readings(campaign_id: str) -> ResponseReturnValue:
 def _redirect_after_save(count: int, act: Actor, campaign_id: str, after: int) -> ResponseReturnValue:
     """Redirect to the remaining works, with an undo button."""
     message = msg_plural("%(n)s phonetic title saved.", "%(n)s phonetic titles saved.", count)
-    view = db.read(service.get_works_list, act, **member_scope(act, campaign_id))
+    view = db.read(get_works_list, act, **member_scope(act, campaign_id))
     undo_url = url_for(".undo", campaign_id=campaign_id)
     url_args = {"campaign_id": campaign_id, "after": after or None}
     return flash_undo_and_redirect(message, undo_url, {"version": str(view.version)}, ".readings", **url_args)

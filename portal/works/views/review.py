@@ -13,18 +13,29 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.members import service as members
+from portal.members.registry.service import member_names
 from portal.web.access import route
 from portal.web.components.table_view import get_table_listing
 from portal.web.components.tables import TablePage
 from portal.web.context import current_actor
 from portal.web.responses import flash_and_redirect
-from portal.works import filters, service
+from portal.works import filters
+from portal.works.dto import SubmissionView
 from portal.works.forms import RemarkForm, ReturnListForm
+from portal.works.lists.service import get_row, get_works_list
+from portal.works.models import ListState
+from portal.works.submissions.changes import get_list_changes
 from portal.works.submissions.removal import map_shortenings
+from portal.works.submissions.review import (
+    get_submission_remarks,
+    get_submitted_work,
+    return_submission,
+    save_work_remark,
+)
+from portal.works.submissions.service import get_submission_page, list_submission_history
 from portal.works.views.base import bp, member_scope, render_page
 
-UNDER_REVIEW: Final = frozenset({service.ListState.submitted, service.ListState.accepted})
+UNDER_REVIEW: Final = frozenset({ListState.submitted, ListState.accepted})
 """The list states in which staff can remark on works."""
 
 
@@ -37,8 +48,8 @@ def staff(campaign_id: str, member_id: str) -> ResponseReturnValue:
 def _render_review(campaign_id: str, member_id: str, form: ReturnListForm) -> ResponseReturnValue:
     act = current_actor()
     scope: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
-    view = db.read(service.get_works_list, act, **scope)
-    history = db.read(service.list_submission_history, act, **scope)
+    view = db.read(get_works_list, act, **scope)
+    history = db.read(list_submission_history, act, **scope)
     requested_id = request.args.get("submission") or (history[0].id if history else "")
     selected = next((submission for submission in history if submission.id == requested_id), None)
     if requested_id and selected is None:
@@ -48,7 +59,7 @@ def _render_review(campaign_id: str, member_id: str, form: ReturnListForm) -> Re
         if selected is not None
         else {"table": get_table_listing(filters.WORKS_TABLE)}
     )
-    names = db.fetch(members.member_names, [member_id]).get(member_id)
+    names = db.fetch(member_names, [member_id]).get(member_id)
     may_change = act.may(Permission.works_return) and selected is not None and selected == history[0]
     page = render_page(
         "staff",
@@ -70,31 +81,27 @@ def _render_review(campaign_id: str, member_id: str, form: ReturnListForm) -> Re
     return page, form.status_code
 
 
-def _can_return(latest: service.SubmissionView) -> bool:
+def _can_return(latest: SubmissionView) -> bool:
     if latest.state not in UNDER_REVIEW or not latest.count:
         return False
     return db.fetch(can_list_reach_letter, latest.campaign_id, latest.member_id)
 
 
-def _submission_context(
-    act: Actor, scope: dict[str, Any], submission: service.SubmissionView
-) -> dict[str, Any]:
+def _submission_context(act: Actor, scope: dict[str, Any], submission: SubmissionView) -> dict[str, Any]:
     """Return the template context for one submission: its works, remarks and changes."""
     scope = {**scope, "submission_id": submission.id}
-    remarks, old_remarks = db.read(service.get_submission_remarks, act, **scope)
+    remarks, old_remarks = db.read(get_submission_remarks, act, **scope)
     answers = {previous.place: previous for previous in old_remarks if previous.place is not None}
     table = get_table_listing(filters.REMARKED_WORKS_TABLE if remarks or answers else filters.WORKS_TABLE)
     only = sorted(remarks.keys() | answers.keys()) if table.wanted.get_filter("remarks") else None
-    rows = db.read(
-        service.get_submission_page, act, **scope, **filters.works_query_args(table.wanted), only=only
-    )
+    rows = db.read(get_submission_page, act, **scope, **filters.works_query_args(table.wanted), only=only)
     return {
         "table": table.with_page(TablePage(rows.rows, rows.page, rows.pages, rows.found)),
         "rows": rows,
         "remarks": remarks,
         "answers": answers,
         "earlier": old_remarks,
-        "changes": db.read(service.get_list_changes, act, **scope),
+        "changes": db.read(get_list_changes, act, **scope),
     }
 
 
@@ -102,7 +109,7 @@ def _submission_context(
 def own_work(campaign_id: str, number: int) -> ResponseReturnValue:
     """Show all fields of a work in the acting member's own list."""
     act = current_actor()
-    work = db.read(service.get_row, act, **member_scope(act, campaign_id), number=number)
+    work = db.read(get_row, act, **member_scope(act, campaign_id), number=number)
     return render_page("work", act, campaign_id, work=work, chosen=None)
 
 
@@ -122,9 +129,9 @@ def _render_submitted_work(
     scope: dict[str, str], submission_id: str, number: int, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
     act, submission_scope = current_actor(), {**scope, "submission_id": submission_id}
-    work = db.read(service.get_submitted_work, act, **submission_scope, number=number)
-    remarks, old_remarks = db.read(service.get_submission_remarks, act, **submission_scope)
-    history = db.read(service.list_submission_history, act, **scope)
+    work = db.read(get_submitted_work, act, **submission_scope, number=number)
+    remarks, old_remarks = db.read(get_submission_remarks, act, **submission_scope)
+    history = db.read(list_submission_history, act, **scope)
     remark = remarks.get(number)
     page = render_page(
         "work",
@@ -148,7 +155,7 @@ def remark(campaign_id: str, member_id: str, submission_id: str, number: int) ->
     scope, text = {"campaign_id": campaign_id, "member_id": member_id}, request.form.get("text", "")
     try:
         db.run(
-            service.save_work_remark,
+            save_work_remark,
             current_actor(),
             **scope,
             submission_id=submission_id,
@@ -177,7 +184,7 @@ def return_(campaign_id: str, member_id: str) -> ResponseReturnValue:
         submission_id, reason = request.form.get("submission", ""), form.reason.data or ""
         with form.catch_errors(ValidationError, inline=False):
             db.run(
-                service.return_submission,
+                return_submission,
                 current_actor(),
                 **scope,
                 submission_id=submission_id,

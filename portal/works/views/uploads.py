@@ -12,11 +12,12 @@ from flask_babel import gettext
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import require_joined
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.table_imports.spreadsheets.table import MAX_BYTES, ReadError
 from portal.table_imports.tables.saved_choices import build_saved_key
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
@@ -30,16 +31,18 @@ from portal.web.imports import (
 from portal.web.installation import current_temp_files
 from portal.web.parameters import get_upload_name
 from portal.web.responses import flash_and_redirect, flash_message, make_download_response
-from portal.works import service, tasks
+from portal.works import tasks
 from portal.works.dto import UploadPreview
 from portal.works.fields.columns import WorkField
 from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.fields.work import WorkListing
 from portal.works.formats import error_report, spreadsheet
 from portal.works.formats.default_kind import offer_default_kind
-from portal.works.formats.spreadsheet import ReadError, WorksImportOptions
+from portal.works.formats.row_validation import MAX_INVALID_ROWS
+from portal.works.formats.spreadsheet import WorksImportOptions
 from portal.works.forms import ConfirmUploadForm, PasteForm, UploadForm
 from portal.works.lists import uploads
+from portal.works.lists.service import get_works_list
 from portal.works.views.base import (
     bp,
     is_for_statement,
@@ -62,7 +65,7 @@ def upload(campaign_id: str) -> ResponseReturnValue:
     act, form = current_actor(), UploadForm()
     if not form.validate_on_submit():
         return render_list_page(act, campaign_id, form, status=422)
-    data = form.file.data.read(spreadsheet.MAX_BYTES + 1)
+    data = form.file.data.read(MAX_BYTES + 1)
     name = get_upload_name(form.file.data)
     try:
         return start_import(act, campaign_id, name, data)
@@ -91,9 +94,9 @@ def start_import(
     scope = member_scope(act, campaign_id)
     # Check access first, so that unauthorized users cannot make the server parse a file. Parse outside a
     # transaction, because it can take seconds.
-    db.fetch(campaigns.require_joined, **scope, or_invited=True)
+    db.fetch(require_joined, **scope, or_invited=True)
     options = WorksImportOptions(is_interactive=True)
-    if not spreadsheet.is_small_file(data) and len(data) <= spreadsheet.MAX_BYTES:
+    if not spreadsheet.is_small_file(data) and len(data) <= MAX_BYTES:
         digest = current_temp_files().put(data)
         return redirect_to_task(
             db.run(
@@ -106,12 +109,12 @@ def start_import(
                 allow_submitted=allow_submitted,
             )
         )
-    saved_columns = db.read(service.get_column_choices, act, member_id=scope["member_id"])
+    saved_columns = db.read(uploads.get_column_choices, act, member_id=scope["member_id"])
     result = spreadsheet.read_works_file(data, wanted=replace(options, remembered=saved_columns))
     # Compare before the transaction, so as not to block other writers.
     compared = db.read(uploads.compare_upload, act, **scope, result=result)
     db.run(
-        service.save_upload,
+        uploads.save_upload,
         act,
         **scope,
         file_name=name,
@@ -140,17 +143,17 @@ def _render_preview(
     act: Actor, campaign_id: str, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
     scope = member_scope(act, campaign_id)
-    upload_preview = db.read(service.get_upload_preview, act, **scope, most=MAX_PREVIEW_ERRORS)
+    upload_preview = db.read(uploads.get_upload_preview, act, **scope, most=MAX_PREVIEW_ERRORS)
     page = render_page(
         "preview",
         act,
         campaign_id,
         preview=upload_preview,
         form=ConfirmUploadForm(data={"shown": upload_preview.upload.id}),
-        list=db.read(service.get_works_list, act, **scope),
+        list=db.read(get_works_list, act, **scope),
         problems=problems,
         is_pasted=upload_preview.upload.file_name == gettext("pasted table"),
-        max_invalid_rows=spreadsheet.MAX_INVALID_ROWS,
+        max_invalid_rows=MAX_INVALID_ROWS,
         import_preview=_build_import_preview(
             upload_preview, for_statement=is_for_statement(act, campaign_id)
         ),
@@ -175,7 +178,7 @@ def read_again(campaign_id: str) -> ResponseReturnValue:
     """Read the pending file with the user's options. Column choices are saved for the next file."""
     act, form = current_actor(), ConfirmUploadForm()
     scope = member_scope(act, campaign_id)
-    upload_preview = db.read(service.get_upload_preview, act, **scope)
+    upload_preview = db.read(uploads.get_upload_preview, act, **scope)
     if not form.validate_on_submit() or form.shown.data != upload_preview.upload.id:
         return _redirect_to_preview(campaign_id)
     state = _build_import_preview(upload_preview).state
@@ -205,10 +208,10 @@ def _reread_upload(
 ) -> ResponseReturnValue:
     """Read the file again. Save the column choices in the same transaction as the upload or task."""
     scope = member_scope(act, campaign_id)
-    upload, data = db.read(service.get_upload_file, act, **scope)
+    upload, data = db.read(uploads.get_upload_file, act, **scope)
 
     def with_columns(session: Session, act: Actor, /, use_case: Callable[..., Any], **kwargs: Any) -> Any:
-        service.save_column_choices(
+        uploads.save_column_choices(
             session, act, member_id=scope["member_id"], said=column_choices, header=header
         )
         return use_case(session, act, **scope, file_name=upload.file_name, allow_submitted=True, **kwargs)
@@ -217,14 +220,14 @@ def _reread_upload(
         return redirect_to_task(
             db.run(with_columns, act, tasks.enqueue_read_upload, given=upload.file_digest, wanted=options)
         )
-    saved_columns = dict(db.read(service.get_column_choices, act, member_id=scope["member_id"]))
+    saved_columns = dict(db.read(uploads.get_column_choices, act, member_id=scope["member_id"]))
     saved_columns |= {build_saved_key(name, header): column for name, column in column_choices.items()}
     try:
         result = spreadsheet.read_works_file(data, wanted=replace(options, remembered=saved_columns))
     except ReadError as error:
         return _render_preview(act, campaign_id, (FieldError("", error.sentence),))
     compared = db.read(uploads.compare_upload, act, **scope, result=result)
-    db.run(with_columns, act, service.save_upload, data=data, result=result, compared=compared)
+    db.run(with_columns, act, uploads.save_upload, data=data, result=result, compared=compared)
     return _redirect_to_preview(campaign_id)
 
 
@@ -235,8 +238,8 @@ def remarks(campaign_id: str) -> ResponseReturnValue:
     scope = member_scope(act, campaign_id)
     if request.method == "POST":
         return redirect_to_task(db.run(tasks.enqueue_error_report, act, **scope))
-    upload_preview = db.read(service.get_upload_preview, act, **scope)
-    _upload, data = db.read(service.get_upload_file, act, **scope)
+    upload_preview = db.read(uploads.get_upload_preview, act, **scope)
+    _upload, data = db.read(uploads.get_upload_file, act, **scope)
     if data is None:
         return _redirect_to_preview(campaign_id)
     file = error_report.write_error_report(
@@ -262,7 +265,7 @@ def confirm(campaign_id: str) -> ResponseReturnValue:
     act, form = current_actor(), ConfirmUploadForm()
     scope, action = member_scope(act, campaign_id), request.form.get("do", "")
     if action == "discard":
-        db.run(service.discard_upload, act, **scope)
+        db.run(uploads.discard_upload, act, **scope)
         return flash_and_redirect(
             msg("File discarded. Your list has not changed."), ".show", campaign_id=campaign_id
         )
@@ -273,5 +276,5 @@ def confirm(campaign_id: str) -> ResponseReturnValue:
     upload_id, add = form.shown.data, action == "add"
     if (task_id := db.run(tasks.enqueue_confirm_upload, act, **scope, shown=upload_id, add=add)) is not None:
         return redirect_to_task(task_id)
-    count = db.run(service.confirm_upload, act, **scope, shown=upload_id, add=add)
+    count = db.run(uploads.confirm_upload, act, **scope, shown=upload_id, add=add)
     return redirect_to_list_with_undo(tasks.import_message(count, add=add), act, campaign_id)

@@ -15,7 +15,7 @@ from portal.core.actor import StepUpProof, require_permission, step_up_binding, 
 from portal.core.errors import Conflict, Forbidden, NotFound, StepUpRequiredError, ValidationError
 from portal.core.permissions import MEMBER_ROLES, POLICY, STAFF_ROLES, Permission, Role
 from portal.identity.people import activity
-from portal.members import service as members
+from portal.members.seats.service import add_seat, end_seat, grant_roles
 from portal.privacy import erasure
 from tests.api.scenario import create_api_client, create_user, now, operation_path, query_column, token
 from tests.application.small_app import client_of
@@ -67,10 +67,10 @@ def test_token_follows_seat_roles_and_is_invalid_once_seat_ends(empty_app):
     act, entry = create_user(), {"names": {"en": "Kumo"}, "category": "games"}
     api, (seat_id,) = create_api_client(empty_app, token(act).secret), query_column("SELECT id FROM seat")
     assert api.post(MEMBERS, json=entry).status_code == 201
-    db.run(members.grant_roles, now(), seat_id=seat_id, roles=[Role.auditor])
+    db.run(grant_roles, now(), seat_id=seat_id, roles=[Role.auditor])
     assert (api.post(MEMBERS, json=entry).status_code, api.get(MEMBERS).status_code) == (403, 200)
-    db.run(members.end_seat, now(), seat_id=seat_id)
-    db.run(members.add_seat, now(), person_id=act.person_id, member_id=None, roles=[Role.auditor])
+    db.run(end_seat, now(), seat_id=seat_id)
+    db.run(add_seat, now(), person_id=act.person_id, member_id=None, roles=[Role.auditor])
     assert api.get(MEMBERS).status_code == 401
 
 
@@ -118,7 +118,7 @@ def test_erasure_deletes_idempotent_responses_containing_the_email(empty_app):
             .status_code
             == 201
         )
-    db.run(members.end_seat, now(), seat_id=seat_id)
+    db.run(end_seat, now(), seat_id=seat_id)
     db.run(
         erasure.erase_account, now(), shown=db.read(erasure.preview_erasure, now(), **target).digest, **target
     )

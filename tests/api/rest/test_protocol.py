@@ -11,7 +11,7 @@ from portal.api.rest import idempotency
 from portal.api.rest.schemas import IfMatch
 from portal.api.v1 import OPERATIONS
 from portal.core.actor import system_actor
-from portal.members import service as members
+from portal.members.registry import service as registry
 from tests.api.scenario import (
     brief,
     create_api_client,
@@ -130,7 +130,7 @@ def test_concurrent_posts_with_same_idempotency_key_create_one_member(empty_app,
             MEMBERS, json=MEMBER, headers={"Idempotency-Key": "one"}
         )
 
-    responses = send_concurrently(monkeypatch, members, "create_member", send)
+    responses = send_concurrently(monkeypatch, registry, "create_member", send)
     assert {(response.status_code, response.json["id"]) for response in responses} == {
         (201, *query_column("SELECT id FROM member"))
     }

@@ -25,20 +25,26 @@ from portal.drafting.discussion import decisions
 from portal.drafting.docx import writer
 from portal.drafting.wizard import examples
 from portal.drafting.wizard import service as wizard
-from portal.members import service as members
-from portal.members.registry.review import Decisions, review_import
+from portal.members.registry.review import review_import
+from portal.members.registry.review_companies import Decisions
+from portal.members.registry.service import find_association, get_member
+from portal.members.seats.authority import get_claim
 from portal.people import member_merge
 from portal.privacy import erasure, retention
-from portal.sending import service as sending
+from portal.sending.review import build_review
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.company_names import digest_name
 from portal.signoffs.corrections import service as corrections
+from portal.signoffs.dto import RoundView
 from portal.signoffs.offline.queries import get_offline_answer
-from portal.signoffs.rounds.queries import get_roll_line
+from portal.signoffs.rounds.queries import find_carried_round, get_roll_line
 from portal.signoffs.signed_works.changes import get_letter_changes
 from portal.signoffs.signed_works.entries import list_entries
+from portal.signoffs.tally import current_signoffs
 from portal.table_imports.tables.choices import ImportChoices
-from portal.works import service as works
+from portal.works.lists.service import get_works_list
+from portal.works.lists.uploads import get_upload_preview
+from portal.works.submissions.latest import get_latest_submission
 from tests.application.access.world import PASSWORD, World
 from tests.support.scenarios.images import make_image
 
@@ -77,16 +83,16 @@ def _early_scope(world: World) -> dict[str, str]:
 
 
 def _version(world: World) -> str:
-    return str(_read(works.get_works_list, **_early_scope(world)).version)
+    return str(_read(get_works_list, **_early_scope(world)).version)
 
 
 def _upload_id(world: World) -> str:
-    return str(_read(works.get_upload_preview, **_early_scope(world)).upload.id)
+    return str(_read(get_upload_preview, **_early_scope(world)).upload.id)
 
 
 def _vote_upload_id(world: World) -> str:
     scope = {"campaign_id": _round(world).campaign_id, "member_id": world.things["own"]["member_id"]}
-    return str(_read(works.get_upload_preview, **scope).upload.id)
+    return str(_read(get_upload_preview, **scope).upload.id)
 
 
 def _adapt_proposal(world: World) -> Body:
@@ -94,8 +100,8 @@ def _adapt_proposal(world: World) -> Body:
     return {"text": "Words of ours.", "instead_of": text}
 
 
-def _round(world: World, name: str = "round_id") -> signoffs.RoundView:
-    round_: signoffs.RoundView = _read(signoffs.get_round, round_id=world.things["own"][name])
+def _round(world: World, name: str = "round_id") -> RoundView:
+    round_: RoundView = _read(signoffs.get_round, round_id=world.things["own"][name])
     return round_
 
 
@@ -111,7 +117,7 @@ def _extend(world: World) -> Body:
 def _sign(world: World, name: str = "round_id") -> Body:
     round_, own = _round(world, name), world.things["own"]
     submission = db.read(
-        lambda session, _act: works.get_latest_submission(session, own["campaign_id"], own["member_id"]),
+        lambda session, _act: get_latest_submission(session, own["campaign_id"], own["member_id"]),
         system_actor(datetime.now().astimezone()),
     )
     digests = {
@@ -126,7 +132,7 @@ def _sign(world: World, name: str = "round_id") -> Body:
 
 def _sign_without_waiting_list(world: World) -> Body:
     scope = {"campaign_id": _round(world).campaign_id, "member_id": world.things["own"]["member_id"]}
-    version = _read(works.get_works_list, **scope).version
+    version = _read(get_works_list, **scope).version
     return {**_sign(world), "without_list": f"{version}:{_vote_upload_id(world)}"}
 
 
@@ -153,7 +159,7 @@ def _confirm_name(world: World) -> Body:
 
 def _lift_reservation(world: World) -> Body:
     current = db.read(
-        lambda session, act: signoffs.current_signoffs(session, world.things["own"]["round_id"], act.at),
+        lambda session, act: current_signoffs(session, world.things["own"]["round_id"], act.at),
         system_actor(datetime.now().astimezone()),
     )
     reserved = next(
@@ -183,7 +189,7 @@ def _countersign(world: World) -> Body:
 
 def _reserve(world: World) -> Body:
     letter_id = world.things["own"]["countersigned_letter_id"]
-    return _confirm_contents(db.fetch(signoffs.find_carried_round, letter_id).id)
+    return _confirm_contents(db.fetch(find_carried_round, letter_id).id)
 
 
 def _confirm_contents(round_id: str) -> Body:
@@ -201,7 +207,7 @@ _TERMS = {"abstentions": "against", "reservations": "count", "visibility": "noth
 
 
 def _send_for_signature(world: World) -> Body:
-    review = _read(sending.build_review, letter_id=world.things["own"]["letter_id"], signers=())
+    review = _read(build_review, letter_id=world.things["own"]["letter_id"], signers=())
     return {
         "send": "1",
         "deadline": _SOON,
@@ -244,9 +250,8 @@ _PROVIDER = {
 
 
 def _edit_member(world: World) -> Body:
-    from portal.members import service as members
 
-    view = _read(members.get_member, member_id=world.things["own"]["member_id"])
+    view = _read(get_member, member_id=world.things["own"]["member_id"])
     return {**_MEMBER, "slug": "company-own", "shown": view.digest}
 
 
@@ -257,9 +262,8 @@ def _confirm_import(_world: World) -> Body:
 
 
 def _edit_association(_world: World) -> Body:
-    from portal.members import service as members
 
-    view = _read(members.find_association)
+    view = _read(find_association)
     return {
         "name_en": "Fictional Content Association", "code": "FCA", "address_en": "1 Example Street",
         "contact": "office@fca.example", "language": "ja", "calendar": "western", "order_rule": "gojuon",
@@ -268,9 +272,8 @@ def _edit_association(_world: World) -> Body:
 
 
 def _claim_digest(world: World) -> str:
-    from portal.members import service as members
 
-    return str(_read(members.get_claim, claim_id=world.things["own"]["authority_id"]).digest)
+    return str(_read(get_claim, claim_id=world.things["own"]["authority_id"]).digest)
 
 
 def _respond(world: World) -> Body:
@@ -288,7 +291,7 @@ _FIXED_ROW = {"title": "雲の駅", "kind": "film", "published": "2019", "consen
 def _invalid_rows_version(world: World) -> Body:
     own = world.things["own"]
     scope = {"campaign_id": own["mending_campaign_id"], "member_id": own["member_id"]}
-    return {"version": str(_read(works.get_works_list, **scope).version)}
+    return {"version": str(_read(get_works_list, **scope).version)}
 
 
 def _brief_version(world: World) -> str:
@@ -314,7 +317,7 @@ def _erase(world: World) -> Body:
 
 
 def _retention_periods(_world: World) -> Body:
-    digest = _read(members.find_association).digest
+    digest = _read(find_association).digest
     return {period.setting: str(period.days) for period in retention.CONFIGURABLE_RULES} | {
         "kept_mails": "400",
         "shown": digest,

@@ -13,14 +13,18 @@ from portal import db
 from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
 from portal.api.webhooks import service as webhooks
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation
 from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.correspondence import service as correspondence
+from portal.correspondence.demand_status import Assessment
+from portal.correspondence.dto import Attachment
 from portal.correspondence.escalation import mandates
-from portal.correspondence.service import Assessment, Attachment, DeliveryChannel
+from portal.correspondence.inquiries import raise_inquiry
+from portal.correspondence.models import DeliveryChannel, MemberAccess
+from portal.correspondence.visibility import set_member_access
 from portal.document.edits import ChangeKind, TextChange
 from portal.drafting import service as drafting
 from portal.drafting import visibility, working_copy
@@ -29,20 +33,35 @@ from portal.drafting.composition import brief as briefs
 from portal.drafting.discussion import comments, policy, proposals
 from portal.drafting.wizard import service as wizard
 from portal.evidence.offers import offer_evidence
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
-from portal.members import service as members
+from portal.members.authority_rules import AuthorityBasis, AuthorityKind
+from portal.members.dto import SeatView
+from portal.members.invitations.referrals import redirect_invitation
+from portal.members.invitations.service import invite_person
+from portal.members.seats.authority import EvidenceUpload, claim_authority
+from portal.members.seats.service import add_seat
 from portal.notifications import mailer
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.corrections import service as corrections
+from portal.signoffs.countersigning.service import countersign_letter
+from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel as By
 from portal.signoffs.offline.validation import OfflineAnswerSource
 from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.closing import close_round
+from portal.signoffs.rounds.opening import open_round
 from portal.tasks import service as tasks
-from portal.works import service as works
+from portal.tasks.dto import TaskStep
+from portal.works.claims.emails import ask_claimants
+from portal.works.claims.service import list_work_claims
+from portal.works.formats.spreadsheet import read_works_file
+from portal.works.lists.service import delete_row, get_works_list
+from portal.works.lists.uploads import confirm_upload, save_upload
 from tests.support.issuing import issue_letter
 from tests.support.read_confirmations import store_read_confirmation
 from tests.support.scenarios.corrections import load_texts, propose_texts
@@ -53,9 +72,7 @@ WORKS = (
     "宙の天気図{n},Weather Map {n},テレビ,2012,\n"
 )
 CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True}
-_BASIS = members.AuthorityBasis(
-    members.AuthorityKind.representative, "Representative director", date(2026, 11, 1)
-)
+_BASIS = AuthorityBasis(AuthorityKind.representative, "Representative director", date(2026, 11, 1))
 CHOICE_PARAMETERS = frozenset(
     {"kind", "edition", "file_kind", "level", "step", "section_id", "block_id", "code", "purpose"}
 )
@@ -78,17 +95,17 @@ def build_campaign(app: Flask, staff: Actor, actors: list[Actor], brief: briefs.
     result.shared["campaign_id"] = campaign.id
     scenario.add_exhibits(staff, installation, campaign.id, brief)
     for number, act in enumerate(actors):
-        db.run(campaigns.answer_invitation, act, campaign_id=campaign.id, member_id=act.member_id, join=True)
+        db.run(answer_invitation, act, campaign_id=campaign.id, member_id=act.member_id, join=True)
         submission = scenario.submit_works_file(
             act, campaign.id, WORKS.format(n=number).encode(), "works.csv"
         )
         result.of[act.member_id or ""] = {"submission_id": submission.id, "number": "1"}
-    result.shared["claim_key"] = db.read(works.list_work_claims, staff, campaign_id=campaign.id)[0].key
+    result.shared["claim_key"] = db.read(list_work_claims, staff, campaign_id=campaign.id)[0].key
     _add_other_campaigns(result, staff, actors, brief)
     _add_draft(result, staff, campaign.id, brief)
     _add_discussion(result, staff, actors)
     _add_open_vote(result, staff, actors, campaign.id, brief)
-    db.run(works.ask_claimants, staff, campaign_id=campaign.id, keys=[result.shared["claim_key"]])
+    db.run(ask_claimants, staff, campaign_id=campaign.id, keys=[result.shared["claim_key"]])
     _add_offline_answers(result, staff, actors, campaign.id, brief, installation)
     refreshed = [refresh_actor(actor) for actor in (staff, *actors)]
     _add_corrected_vote(result, refreshed[0], refreshed[1:], campaign.id, brief)
@@ -131,36 +148,36 @@ def _add_other_campaigns(result: CampaignIds, staff: Actor, actors: list[Actor],
     for act in actors:
         _upload_invalid_rows(act, with_invalid_rows)
         scope = {"campaign_id": early, "member_id": act.member_id}
-        db.run(campaigns.answer_invitation, act, **scope, join=True)
+        db.run(answer_invitation, act, **scope, join=True)
         for number in range(2):
             data = (WORKS + "塩の道,Salt Road,映画,2013,\n").format(n=number).encode()
             upload = db.run(
-                works.save_upload,
+                save_upload,
                 act,
                 **scope,
                 file_name="works.csv",
                 data=data,
-                result=works.read_works_file(data),
+                result=read_works_file(data),
             )
             if number == 0:  # The second upload stays unconfirmed.
-                db.run(works.confirm_upload, act, **scope, shown=upload.id)
-                version = db.read(works.get_works_list, act, **scope).version
-                db.run(works.delete_row, refresh_actor(act), **scope, number=2, shown=version)
+                db.run(confirm_upload, act, **scope, shown=upload.id)
+                version = db.read(get_works_list, act, **scope).version
+                db.run(delete_row, refresh_actor(act), **scope, number=2, shown=version)
 
 
 def _upload_invalid_rows(actor: Actor, campaign_id: str) -> None:
     scope = {"campaign_id": campaign_id, "member_id": actor.member_id}
-    db.run(campaigns.answer_invitation, actor, **scope, join=True)
+    db.run(answer_invitation, actor, **scope, join=True)
     data = (WORKS.format(n=1) + ",,映画,2001,\n").encode()
     upload = db.run(
-        works.save_upload,
+        save_upload,
         actor,
         **scope,
         file_name="works.csv",
         data=data,
-        result=works.read_works_file(data),
+        result=read_works_file(data),
     )
-    db.run(works.confirm_upload, actor, **scope, shown=upload.id)
+    db.run(confirm_upload, actor, **scope, shown=upload.id)
 
 
 def refresh_actor(actor: Actor) -> Actor:
@@ -258,16 +275,16 @@ def _append_sentence(staff: Actor, letter_id: str, sentence: str) -> None:
     db.run(working_copy.save_texts, staff, letter_id=letter_id, versions=versions, texts=texts)
 
 
-def _open(staff: Actor, letter_id: str) -> signoffs.RoundView:
+def _open(staff: Actor, letter_id: str) -> RoundView:
     deadline = datetime.now(UTC) + timedelta(days=14)
-    return db.run(signoffs.open_round, staff, letter_id=letter_id, rule="1", deadline=deadline)
+    return db.run(open_round, staff, letter_id=letter_id, rule="1", deadline=deadline)
 
 
-def _sign(actor: Actor, round_id: str, decision: str, **options: Any) -> signoffs.ReceiptView:
+def _sign(actor: Actor, round_id: str, decision: str, **options: Any) -> ReceiptView:
     ballot = db.read(signoffs.get_ballot, actor, round_id=round_id)
     store_read_confirmation(actor, ballot.round.revision_id)
     return db.run(
-        signoffs.submit_signoff,
+        submit_signoff,
         actor,
         round_id=round_id,
         decision=decision,
@@ -297,13 +314,13 @@ def _add_open_vote(
         own |= {"signoff_id": signoff_id, "reservation_id": _first("reservation", signoff_id=signoff_id)}
         data = WORKS.format(n=3).encode()
         db.run(
-            works.save_upload,
+            save_upload,
             actor,
             campaign_id=campaign_id,
             member_id=actor.member_id,
             file_name="works.csv",
             data=data,
-            result=works.read_works_file(data),
+            result=read_works_file(data),
             allow_submitted=True,
         )
     result.shared |= {"round_id": round_.id, "voting_letter_id": revision.letter_id}
@@ -353,7 +370,7 @@ def _add_offline_answers(
                 decision="approve",
                 heard=OfflineAnswerSource("Somebody", "Director", By.telephone, recorder.at),
                 shown=scenario.get_displayed_digests(ballot, actor),
-                uploads=[members.EvidenceUpload("note.txt", b"They approve.")],
+                uploads=[EvidenceUpload("note.txt", b"They approve.")],
                 files=installation.files,
                 key=new_id(),
                 consents=CONSENTS,
@@ -395,21 +412,19 @@ def _add_corrected_vote(
     result.shared["corrected_round_id"] = round_.id
 
 
-def _correct_texts(view: signoffs.RoundView, reason: str) -> dict[str, str]:
+def _correct_texts(view: RoundView, reason: str) -> dict[str, str]:
     """Return the round's text with a comma added to its longest English paragraph that is not a demand."""
     texts = db.fetch(load_texts, view.revision_id)
     longest = max((line for line in texts["en"].splitlines() if line[:1].isalpha()), key=len)
     return {"en": texts["en"].replace(longest, longest.replace(" ", ", ", len(reason) // 8), 1)}
 
 
-def _approved_round(
-    staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief
-) -> signoffs.RoundView:
+def _approved_round(staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief) -> RoundView:
     revision = _publish(staff, campaign_id, brief)
     round_ = _open(staff, revision.letter_id)
     for actor in actors:
         _sign(actor, round_.id, "approve")
-    return db.run(signoffs.close_round, staff, round_id=round_.id)
+    return db.run(close_round, staff, round_id=round_.id)
 
 
 def _add_carried_letters(
@@ -423,7 +438,7 @@ def _add_carried_letters(
 def _countersigned(staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief) -> str:
     round_ = _approved_round(staff, actors, campaign_id, brief)
     shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-    db.run(signoffs.countersign_letter, staff, round_id=round_.id, **shown)
+    db.run(countersign_letter, staff, round_id=round_.id, **shown)
     return round_.letter_id
 
 
@@ -479,10 +494,10 @@ def _add_correspondence(
             )
     campaign_id = db.read(correspondence.get_correspondence_issue, staff, issue_id=issue_id).campaign_id
     db.run(
-        correspondence.set_member_access,
+        set_member_access,
         staff,
         campaign_id=campaign_id,
-        sight=correspondence.MemberAccess.files,
+        sight=MemberAccess.files,
     )
     demands = db.read(correspondence.list_issue_demands, staff, issue_id=issue_id)
     response = db.run(
@@ -498,7 +513,7 @@ def _add_correspondence(
     result.shared["response_id"] = result.shared["entry_id"] = response.id
     for actor in actors:
         inquiry = db.run(
-            correspondence.raise_inquiry,
+            raise_inquiry,
             actor,
             campaign_id=result.shared["campaign_id"],
             text="Our hero.",
@@ -514,7 +529,7 @@ def _add_people(result: CampaignIds, staff: Actor, installation: Any) -> None:
     for number, (member_id, own) in enumerate(result.of.items()):
         key = f"{number}-{result.shared['campaign_id'][-6:]}"
         own["invitation_id"] = db.run(
-            members.invite_person,
+            invite_person,
             staff,
             email=f"new-{key}@company.example",
             name="",
@@ -530,7 +545,7 @@ def _add_people(result: CampaignIds, staff: Actor, installation: Any) -> None:
 def _redirect_invitation(staff: Actor, member_id: str, key: str) -> str:
     """Create an invitation that its recipient has redirected to a colleague."""
     invitation = db.run(
-        members.invite_person,
+        invite_person,
         staff,
         email=f"away-{key}@company.example",
         name="",
@@ -543,7 +558,7 @@ def _redirect_invitation(staff: Actor, member_id: str, key: str) -> str:
         secret = session.scalar(sa.select(message.secret).where(message.recipient == invitation.email))
     token = mailer.get_mailer().decrypt(secret)["path"].rpartition("/")[2]
     db.run(
-        members.redirect_invitation,
+        redirect_invitation,
         system_actor(staff.at),
         token=token,
         name="Colleague",
@@ -555,12 +570,12 @@ def _redirect_invitation(staff: Actor, member_id: str, key: str) -> str:
 def _claim(staff: Actor, seat_id: str, installation: Any) -> dict[str, str]:
     """Create an authority claim with a document, pending review by another staff user."""
     claim = db.run(
-        members.claim_authority,
+        claim_authority,
         staff,
         seat_id=seat_id,
         basis=_BASIS,
         files=installation.files,
-        uploads=[members.EvidenceUpload("extract.pdf", b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n")],
+        uploads=[EvidenceUpload("extract.pdf", b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n")],
     )
     return {"authority_id": claim.id, "file_id": _first("authority_file", authority_id=claim.id)}
 
@@ -580,17 +595,15 @@ def create_api_credentials(app: Flask, staff: Actor, member: Actor) -> dict[str,
 def _create_viewer(member_id: str, key: str) -> str:
     """Create a user with a viewer's seat and return the seat's ID."""
     system = system_actor(datetime.now(UTC))
-    person = db.run(
-        identity.create_person, system, email=f"seat-{key}@company.example", name="Someone", language="en"
-    )
-    return db.run(members.add_seat, system, person_id=person.id, member_id=member_id, roles=[Role.viewer]).id
+    person = db.run(create_person, system, email=f"seat-{key}@company.example", name="Someone", language="en")
+    return db.run(add_seat, system, person_id=person.id, member_id=member_id, roles=[Role.viewer]).id
 
 
-def _staff(name: str) -> members.SeatView:
+def _staff(name: str) -> SeatView:
     """Create another case manager and return their seat."""
     system = system_actor(datetime.now(UTC))
-    person = db.run(identity.create_person, system, email=f"{name}@fca.example", name=name, language="en")
-    return db.run(members.add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
+    person = db.run(create_person, system, email=f"{name}@fca.example", name=name, language="en")
+    return db.run(add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
 
 
 def create_tasks(app: Flask, person_id: str, member_id: str | None) -> dict[str, str]:
@@ -605,7 +618,7 @@ def create_tasks(app: Flask, person_id: str, member_id: str | None) -> dict[str,
             key=name,
             title=msg("Read “%(name)s”", name="works.csv"),
             payload={},
-            steps=(tasks.TaskStep(msg("Read the file"), 1),),
+            steps=(TaskStep(msg("Read the file"), 1),),
         )
     file = {
         "digest": app.extensions["rensho-passing"].put(b"made"),

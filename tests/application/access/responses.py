@@ -28,11 +28,11 @@ from tests.application.crawl import SimilarUrlFilter, resolve_local_url
 from tests.support.tiers import SOAK
 
 BLUEPRINTS: Final[Mapping[str, Sequence[str]]] = {
-    "test_letter_routes": ("campaigns", "drafting", "evidence", "letters", "sending", "signoffs"),
+    "test_letter_routes": ("campaigns", "drafting", "evidence", "letters", "sending", "signoffs", "status"),
     "test_association_routes": (
-        "", "api", "assets", "audit", "correspondence", "demo", "desk", "errands", "help", "identity",
-        "members", "microsoft", "notifications", "restore", "settings", "shell", "status", "styleguide", "v1",
-        "works",
+        "", "api", "assets", "audit", "backup", "correspondence", "help", "home", "identity", "layout", "members",
+        "microsoft", "notifications", "people", "privacy", "rehearsal", "reports", "settings", "styleguide",
+        "system", "tasks", "v1", "works",
     ),
 }  # fmt: skip
 """The blueprints of each test module, so that two workers can share them. "" stands for no blueprint."""

@@ -19,7 +19,7 @@ from flask.testing import FlaskClient
 
 from portal import db
 from portal.app import create_app
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor, system_actor
 from portal.core.assurance import Assurance
 from portal.core.encryption import create_cipher
@@ -27,10 +27,14 @@ from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Role
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.clauses import load_builtin_clauses
 from portal.drafting.wizard import examples
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
+from portal.identity.sessions import SessionGrant
 from portal.letters import letterhead
-from portal.members import service as members
-from portal.members.registry.logos import describe_image
+from portal.members.dto import SeatView
+from portal.members.registry.logos import describe_image, prepare_logo, set_member_logo
+from portal.members.registry.service import create_member, set_association
+from portal.members.registry.validation import MemberRow
+from portal.members.seats.service import add_seat, end_seat
 from portal.rehearsal import inputs, scenario
 from portal.signoffs.rounds.queries import get_round_row
 from tests.application.access import campaign
@@ -149,7 +153,7 @@ def build_cookie(test_world: World, session_token: str) -> str:
     return str(signer.dumps({"_user_id": session_token, "_fresh": True}))
 
 
-def _session(persona: Persona) -> identity.SessionGrant:
+def _session(persona: Persona) -> SessionGrant:
     assert persona.person_id is not None
     disabled = persona.name == "disabled"
     if disabled:
@@ -173,7 +177,7 @@ def _populate(test_world: World, assurance: Assurance) -> None:
     start = datetime.now(UTC) - timedelta(days=20)
     system = system_actor(start)
     db.run(
-        members.set_association,
+        set_association,
         system,
         names={"en": "Fictional Content Association", "ja": "一般社団法人架空コンテンツ協会"},
         code="FCA",
@@ -189,9 +193,9 @@ def _populate(test_world: World, assurance: Assurance) -> None:
     companies = {
         name: _company(staff, name, number) for number, name in enumerate(("own", "other", "elsewhere"), 1)
     }
-    logo = members.prepare_logo(images["logo"])
+    logo = prepare_logo(images["logo"])
     for member_id in companies.values():
-        db.run(members.set_member_logo, staff, member_id=member_id, png=logo, files=files)
+        db.run(set_member_logo, staff, member_id=member_id, png=logo, files=files)
     actors = {
         name: scenario.actor_for_seat(_seat(system, member_id, name, sorted(MEMBER_ROLES)), start)
         for name, member_id in companies.items()
@@ -291,26 +295,24 @@ def _tokens(test_world: World, campaign_ids: campaign.CampaignIds) -> tuple[str,
 
 
 def _company(staff: Actor, name: str, number: int) -> str:
-    row = members.MemberRow(
+    row = MemberRow(
         names={"en": f"Company {name}, Inc.", "ja": f"株式会社第{number}社"},
         reading=f"ダイ{'アイウエ'[number - 1]}",
         category="publishing",
         slug=f"company-{name}",
         contact_email=f"legal@{name}.example",
     )
-    return db.run(members.create_member, staff, row=row).id
+    return db.run(create_member, staff, row=row).id
 
 
 def _create_seatless_user(system: Actor, name: str) -> str:
     """Create a user who has no seat and can therefore be erased."""
-    return db.run(
-        identity.create_person, system, email=f"gone@{name}.example", name=f"Gone {name}", language="en"
-    ).id
+    return db.run(create_person, system, email=f"gone@{name}.example", name=f"Gone {name}", language="en").id
 
 
-def _seat(system: Actor, member_id: str | None, name: str, roles: Iterable[Role]) -> members.SeatView:
+def _seat(system: Actor, member_id: str | None, name: str, roles: Iterable[Role]) -> SeatView:
     person = db.run(
-        identity.create_person,
+        create_person,
         system,
         email=f"{name.replace(' ', '-').replace('_', '-')}@{'fca' if member_id is None else 'company'}.example",
         name=f"Person {name}",
@@ -318,7 +320,7 @@ def _seat(system: Actor, member_id: str | None, name: str, roles: Iterable[Role]
         password=PASSWORD,
     )
     return db.run(
-        members.add_seat,
+        add_seat,
         system,
         person_id=person.id,
         member_id=member_id,
@@ -336,7 +338,7 @@ def _people(test_world: World, system: Actor, own: str) -> None:
         seat = _seat(system, own, name, roles)
         test_world.personas[name] = Persona(name, seat.person_id, None if name == "no seat" else seat.id)
         if name in {"no seat", "ended seat"}:
-            db.run(members.end_seat, system, seat_id=seat.id)
+            db.run(end_seat, system, seat_id=seat.id)
     for name in STAFF_PERSONAS:
         seat = _seat(system, None, name, [Role(name)])
         test_world.personas[name] = Persona(name, seat.person_id, seat.id)

@@ -17,13 +17,19 @@ from portal.drafting.composition import brief as briefs
 from portal.drafting.wizard import examples
 from portal.jobs.models import Job
 from portal.letters.issuance import service as issuance
-from portal.members import service as members
+from portal.members.registry.service import load_member
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
-from portal.signoffs.tally import get_pending_approvals
-from portal.works import service as works
+from portal.signoffs.answers.service import submit_signoff
+from portal.signoffs.countersigning.service import countersign_letter
+from portal.signoffs.rounds.closing import close_round
+from portal.signoffs.tally import get_pending_approvals, get_verdict
 from portal.works.claim_rules import NOT_OURS
+from portal.works.claims.service import answer_claims
 from portal.works.lists import invalid_rows
+from portal.works.lists.service import get_works_list, replace_rows
+from portal.works.submissions.latest import get_latest_submissions
+from portal.works.submissions.service import load_submission_rows, submit_list
 from tests.application import demo_after_issue
 from tests.browser.scenes.director import Director, check_navigation, file_submitter, staff
 from tests.browser.walk import Walker
@@ -87,7 +93,7 @@ def show_invalid_uploads(director: Director) -> None:
         walker.visit(f"{works}?q=nothing-like-it")
 
     def upload_members(walker: Walker) -> None:
-        member = db.fetch(members.load_member, director.member_of("naoko"))
+        member = db.fetch(load_member, director.member_of("naoko"))
         renamed = f"slug,name_en,contact_email\n{member.slug},Zephyr Games Inc.,{member.contact_email}"
         for label, table in (
             ("with mistakes", MEMBERS),
@@ -135,18 +141,18 @@ def show_conflicting_claim(director: Director) -> None:
     """Show the pages for a title that two members claim, as a member and as staff."""
     act, campaign = director.actor_of("taku"), director.ids("campaign")[0]
     scope = {"campaign_id": campaign, "member_id": act.member_id}
-    submissions = db.read(lambda session, _act: works.get_latest_submissions(session, campaign), act)
+    submissions = db.read(lambda session, _act: get_latest_submissions(session, campaign), act)
     other_submission = next(
         submission for member_id, submission in sorted(submissions.items()) if member_id != act.member_id
     )
-    rows = db.read(lambda session, _act: works.load_submission_rows(session, other_submission.id), act)
-    version = db.read(works.get_works_list, act, **scope).version
+    rows = db.read(lambda session, _act: load_submission_rows(session, other_submission.id), act)
+    version = db.read(get_works_list, act, **scope).version
     db.run(invalid_rows.delete_invalid_rows, act, **scope, number=None, shown=version)
-    db.run(works.replace_rows, act, **scope, rows=rows[:1])
-    db.run(works.submit_list, act, **scope, consent="public")
+    db.run(replace_rows, act, **scope, rows=rows[:1])
+    db.run(submit_list, act, **scope, consent="public")
     # A member always sees a work that it has disclaimed, whatever the other member chose.
     keys = [db.read(list_matches, act, **scope)[0].key]
-    db.run(works.answer_claims, act, **scope, keys=keys, answer=NOT_OURS)
+    db.run(answer_claims, act, **scope, keys=keys, answer=NOT_OURS)
     claims = f"/campaigns/{campaign}/works/claims"
 
     def as_member(walker: Walker) -> None:
@@ -277,7 +283,7 @@ def show_reservation(director: Director) -> None:
     revision = db.read(drafting.get_revision, act, revision_id=ballot.round.revision_id)
     section = next(iter(revision.document.sections.values()))[0].id
     db.run(
-        signoffs.submit_signoff,
+        submit_signoff,
         act,
         round_id=round_id,
         decision="approve_with_reservation",
@@ -307,17 +313,17 @@ def show_closing_and_countersigning(director: Director) -> None:
     """Close and countersign the vote, showing each page on the way to issue."""
     round_id, letter_id = director.ids("round", "state = 'open'")[0], ""
     for act in demo_after_issue._signatories():
-        verdict = db.fetch(signoffs.get_verdict, round_id, act.at)
+        verdict = db.fetch(get_verdict, round_id, act.at)
         # An approval that awaits the end of a correction's objection period prevents closing.
         if not verdict.reached or db.fetch(get_pending_approvals, round_id, act.at):
             demo_after_issue._approve(act, round_id)
     director.run_as("sakura", lambda walker: (walker.visit("/"), walker.visit(f"/rounds/{round_id}")))
-    round_ = db.run(signoffs.close_round, staff(Role.case_manager), round_id=round_id)
+    round_ = db.run(close_round, staff(Role.case_manager), round_id=round_id)
     letter_id = round_.letter_id
     director.run_as("makoto", lambda walker: (walker.visit("/"), walker.visit(f"/rounds/{round_id}")))
     director.run_as("shota", lambda walker: walker.visit("/"))
     db.run(
-        signoffs.countersign_letter,
+        countersign_letter,
         staff(Role.officer),
         round_id=round_id,
         revision_digest=round_.revision_digest,

@@ -10,8 +10,10 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.digest import hash_token
 from portal.core.permissions import Role
-from portal.members import service as members
+from portal.members.invitations.answers import accept_invitation, decline_invitation
+from portal.members.invitations.referrals import invite_referred_colleague, redirect_invitation
 from portal.members.invitations.revocation import message_key
+from portal.members.invitations.service import invite_person, revoke_invitation
 from tests.browser.scenes.director import FORMS_WITH_REQUIRED_FIELDS, Director, check_navigation, send, staff
 from tests.browser.walk import Walker
 
@@ -56,20 +58,20 @@ def show_invitation_states(director: Director) -> None:
     }
     system = system_actor(datetime.now(UTC))
     db.run(
-        members.decline_invitation,
+        decline_invitation,
         system,
         token=_reissue_token(director, ids["declined"]),
         reason="担当外です。",
     )
     db.run(
-        members.redirect_invitation,
+        redirect_invitation,
         system,
         token=_reissue_token(director, ids["named"]),
         name="川瀬 結",
         email="kawase@ginga-doga.example",
         reason="今月から川瀬が担当しています。",
     )
-    db.run(members.revoke_invitation, staff(Role.administrator), invitation_id=ids["withdrawn"])
+    db.run(revoke_invitation, staff(Role.administrator), invitation_id=ids["withdrawn"])
     _mark_bounced(director, ids["bounced"])
     with sqlite3.connect(director.site.folder / "rensho.db", timeout=10) as database:
         (past,) = database.execute("SELECT min(sent_at) FROM invitation").fetchone()
@@ -82,9 +84,7 @@ def show_invitation_states(director: Director) -> None:
     director.run_as(
         "anonymous", lambda walker: [walker.visit(f"/invitation/{link}") for link in links.values()]
     )
-    follow_up = db.run(
-        members.invite_referred_colleague, staff(Role.administrator), invitation_id=ids["named"]
-    )
+    follow_up = db.run(invite_referred_colleague, staff(Role.administrator), invitation_id=ids["named"])
     director.run_as("sakura", lambda walker: walker.visit(f"/invitations/{follow_up.id}"))
 
 
@@ -94,7 +94,7 @@ def _create_invitation(director: Director, name: str) -> str:
     address = f"{name}@ginga-doga.example"
     roles = [Role.signatory, Role.manager]
     return db.run(
-        members.invite_person,
+        invite_person,
         staff(Role.administrator),
         email=address,
         name="風見 亮",
@@ -145,7 +145,7 @@ def show_existing_user_invitation(director: Director) -> None:
     administrator = staff(Role.administrator)
     member = director.member_of("shota")
     invitation = db.run(
-        members.invite_person,
+        invite_person,
         administrator,
         email="taku@hoshizora.example",
         name="",
@@ -156,7 +156,7 @@ def show_existing_user_invitation(director: Director) -> None:
     for who in ("anonymous", "taku", "naoko"):
         director.run_as(who, lambda walker: walker.visit(link))
     db.run(
-        members.accept_invitation,
+        accept_invitation,
         director.actor_of("taku"),
         token=link.rpartition("/")[2],
         name="",

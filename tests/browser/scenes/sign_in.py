@@ -11,8 +11,8 @@ from portal.core.actor import Actor, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.identity import challenges
-from portal.identity import service as identity
 from portal.identity.models import OidcIdentity, Passkey
+from portal.identity.sso.providers import add_provider, build_sso_config, disable_provider
 from portal.rehearsal import scenario
 from tests.browser.scenes.director import Director, check_navigation, send, staff
 from tests.browser.walk import Walker
@@ -148,7 +148,7 @@ def _show_provider_pages(director: Director, issuer: str) -> None:
     act = system_actor(datetime.now(UTC))
     member = director.member_of("naoko")
     provider = db.run(
-        identity.add_provider,
+        add_provider,
         act,
         member_id=member,
         name="Accounts",
@@ -157,7 +157,7 @@ def _show_provider_pages(director: Director, issuer: str) -> None:
         secret="s" * 40,
         domains=["kaze.example"],
         max_age=None,
-        setup=identity.build_sso_config(director.site.app.extensions["rensho-settings"]),
+        setup=build_sso_config(director.site.app.extensions["rensho-settings"]),
     )
     page = f"/oidc-providers/{provider.id}"
 
@@ -188,7 +188,7 @@ def _show_provider_pages(director: Director, issuer: str) -> None:
     _link_to(provider.id, provider.issuer, director.site.visitors["naoko"].person_id or "")
     director.run_as("naoko", lambda walker: walker.visit("/account/company"))
     administrator = staff(Role.administrator)
-    db.run(identity.disable_provider, administrator, provider_id=provider.id)
+    db.run(disable_provider, administrator, provider_id=provider.id)
     director.run_as(
         "sakura", lambda walker: [walker.visit(path) for path in (f"/members/{member}/sign-in", page)]
     )

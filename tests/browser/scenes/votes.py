@@ -11,14 +11,17 @@ from portal.core.actor import Actor
 from portal.core.errors import NotFound
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
 from portal.members.models import Member
+from portal.members.registry.service import load_member
+from portal.members.seats.authority import EvidenceUpload
+from portal.members.seats.service import add_seat
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
+from portal.signoffs.tally import current_signoffs
 from tests.application import demo_after_issue
 from tests.browser.scenes.director import Director, staff
 from tests.support.scenarios.corrections import load_texts, propose_texts
@@ -28,7 +31,7 @@ def show_offline_answer(director: Director) -> None:
     """Show an offline answer that awaits confirmation by a second staff user."""
     site = director.site
     round_id, act = director.ids("round", "state = 'open'")[0], staff(Role.case_manager)
-    current = db.read(lambda session, act: signoffs.current_signoffs(session, round_id, act.at), act)
+    current = db.read(lambda session, act: current_signoffs(session, round_id, act.at), act)
     unanswered = next(
         actor
         for actor in demo_after_issue._signatories()
@@ -44,7 +47,7 @@ def show_offline_answer(director: Director) -> None:
         heard=OfflineAnswerSource("山田 花子", "法務部長", Channel.telephone, act.at - timedelta(hours=1)),
         consents=None,
         shown=scenario.get_displayed_digests(ballot, unanswered),
-        uploads=[members.EvidenceUpload("note.txt.pdf", b"%PDF-1.7\n%%EOF")],
+        uploads=[EvidenceUpload("note.txt.pdf", b"%PDF-1.7\n%%EOF")],
         files=site.app.extensions["rensho-house"].files,
         key=new_id(),
     )
@@ -62,10 +65,8 @@ def _is_on_roll(act: Actor, round_id: str) -> bool:
 
 def _create_colleague(act: Actor) -> str:
     """Create another staff user and return their ID."""
-    person = db.run(
-        identity.create_person, act, email="second@alliance.example", name="霧島 光", language="ja"
-    )
-    db.run(members.add_seat, act, person_id=person.id, member_id=None, roles=[Role.case_manager])
+    person = db.run(create_person, act, email="second@alliance.example", name="霧島 光", language="ja")
+    db.run(add_seat, act, person_id=person.id, member_id=None, roles=[Role.case_manager])
     return person.id
 
 
@@ -111,7 +112,7 @@ def show_correction(director: Director) -> None:
 def show_name_confirmation(director: Director) -> None:
     """Show the page on which a company that has signed confirms its corrected name, then restore the name."""
     round_id, act = director.ids("round", "state = 'open'")[0], staff(Role.case_manager)
-    member = db.fetch(members.load_member, director.member_of("naoko"))
+    member = db.fetch(load_member, director.member_of("naoko"))
 
     def rename(names: dict[str, str]) -> None:
         update = sa.update(Member).where(Member.id == member.id).values(names=names)

@@ -9,8 +9,9 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.identity.models import Person
-from portal.members import service as members
 from portal.members.invitations.contacts import invite_contacts
+from portal.members.invitations.service import invite_person, list_invitations
+from portal.members.registry.service import set_association
 from portal.notifications.delivery import deliver_due
 from portal.tasks.models import Task
 from tests.application.rows import insert
@@ -26,7 +27,7 @@ class _AdministratorJob:
         request.getfixturevalue("sqlite_database")
         self.app = small_app(request.getfixturevalue("tmp_path"))
         self.system = system_actor(datetime.now(UTC))
-        db.run(members.set_association, self.system, **ASSOCIATION, choices={"assurance": "standard"})
+        db.run(set_association, self.system, **ASSOCIATION, choices={"assurance": "standard"})
         self.actor = add_staff("sam@alliance.example", Role.administrator, Role.case_manager)
         db.run(lambda session, _act: session.execute(sa.update(Person).values(language="en")), self.system)
         ensure_authenticator(self.actor.person_id)
@@ -73,7 +74,7 @@ class EraseInvitedStaff(_AdministratorJob):
         super().__init__(request)
         for email in ("noor@alliance.example", "other@alliance.example"):
             db.run(
-                members.invite_person,
+                invite_person,
                 self.actor,
                 email=email,
                 name="",
@@ -101,6 +102,6 @@ class EraseInvitedStaff(_AdministratorJob):
         assert (
             db.fetch(lambda session: session.query(Task).filter(Task.file_digest.is_not(None)).count()) == 0
         )
-        invitations = db.read(members.list_invitations, self.actor, member_id=None)
+        invitations = db.read(list_invitations, self.actor, member_id=None)
         assert {one.state for one in invitations if "other@" not in one.email} == {"revoked"}
         assert "/erase" not in self.browser.get("/search?q=noor")

@@ -7,8 +7,8 @@ from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
 from portal.core.actor import system_actor
 from portal.drafting import working_copy
-from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.closing import close_due_rounds
+from portal.signoffs.rounds.queries import list_letter_rounds
 from tests.api.scenario import create_api_client
 from tests.identity.pages import small_app
 from tests.sending.review_page import open_review, press
@@ -47,7 +47,7 @@ class _Sending(_OfficeJob):
         assert self.post("/letters/send", body).status_code == (409 if self.is_stopped else 201)
 
     def list_rounds(self):
-        return db.fetch(signoffs.list_letter_rounds, self.office.letter.id)
+        return db.fetch(list_letter_rounds, self.office.letter.id)
 
 
 class MissDeadline(_Sending):

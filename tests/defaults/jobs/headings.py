@@ -5,8 +5,9 @@ import re
 
 from portal import db
 from portal.drafting.imports.reader import import_text
-from portal.sending import service as sending
-from portal.works import service as works
+from portal.sending.drafts import create_letter
+from portal.works.lists.service import get_draft_works
+from portal.works.submissions.service import load_submission_rows
 from tests.application.small_app import client_with_new_seat, submit
 from tests.identity.pages import small_app
 from tests.sending.link_visitor import Visitor
@@ -43,7 +44,7 @@ class UploadUnknownHeading:
         self.press("/confirm", do="replace")
 
     def check(self):
-        rows = db.read(works.get_draft_works, self.scenario.one, **self.scenario.scope(self.scenario.one))
+        rows = db.read(get_draft_works, self.scenario.one, **self.scenario.scope(self.scenario.one))
         assert [row.title for row in rows] == ["바람의 섬", "푸른 등불"]
 
 
@@ -57,7 +58,7 @@ class _TypedRemark:
         self.app = small_app(request.getfixturevalue("tmp_path") / "data")
         self.office = restore_office()
         self.office.letter = db.run(
-            sending.create_letter,
+            create_letter,
             self.office.staff,
             addressee={"names": {"en": "Ministry"}},
             imported=import_text(LETTER, markdown=True),
@@ -67,7 +68,7 @@ class _TypedRemark:
 
     def check(self):
         (submission_id,) = self.office.column("SELECT id FROM works_submission")
-        assert [row.title for row in db.fetch(works.load_submission_rows, submission_id)] == ["Night Ferry"]
+        assert [row.title for row in db.fetch(load_submission_rows, submission_id)] == ["Night Ferry"]
 
 
 class SignWithTypedRemark(_TypedRemark):

@@ -7,9 +7,10 @@ from datetime import timedelta
 from portal import db
 from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
-from portal.members import service as members
-from portal.sending import service as sending
-from portal.works import service as works
+from portal.members.registry.service import list_members
+from portal.sending.drafts import list_signers
+from portal.works.fields.work import WorkListing, WorkRow
+from portal.works.lists.service import get_draft_works, replace_rows
 from tests.identity.pages import small_app
 from tests.signoffs.scenario import build_scenario, start_of_minute
 from tests.signoffs.views.browsing import Page
@@ -31,8 +32,8 @@ class UploadFilteredWorks(_Upload):
     def __init__(self, request):
         super().__init__(request)
         self.scope = {"campaign_id": self.scenario.campaign_id, "member_id": self.scenario.member_ids[0]}
-        rows = [works.WorkRow("Tide", consent=works.WorkListing.withheld)]
-        db.run(works.replace_rows, self.site.member(0), **self.scope, rows=rows)
+        rows = [WorkRow("Tide", consent=WorkListing.withheld)]
+        db.run(replace_rows, self.site.member(0), **self.scope, rows=rows)
 
     def by_page(self):
         act, path = self.site.member(0), f"/campaigns/{self.scenario.campaign_id}/works"
@@ -45,7 +46,7 @@ class UploadFilteredWorks(_Upload):
         page.press("Replace list")
 
     def check(self):
-        stored = db.read(works.get_draft_works, self.site.member(0), **self.scope)
+        stored = db.read(get_draft_works, self.site.member(0), **self.scope)
         assert [(work.title, work.consent) for work in stored] == [("Tide", "withheld"), ("Moon", None)]
 
 
@@ -84,7 +85,7 @@ class ImportFilteredMembers(_UploadPeople):
         assert response.status_code == 200, response.text
 
     def check(self):
-        stored = db.read(members.list_members, self.staff)
+        stored = db.read(list_members, self.staff)
         contacts = {one.contact_email for one in stored if one.id not in self.scenario.member_ids}
         assert contacts == {"ida@alder.example", "di@cedar.example"}
 
@@ -96,6 +97,6 @@ class ListFilteredSigners(_UploadPeople):
         submit_signers(self.client, page, 303)
 
     def check(self):
-        signers = db.read(sending.list_signers, self.staff, letter_id=self.scenario.letter_id)
+        signers = db.read(list_signers, self.staff, letter_id=self.scenario.letter_id)
         listed = {signer.email for signer in signers if signer.member_id not in self.scenario.member_ids}
         assert listed == {"ida@alder.example", "di@cedar.example"}

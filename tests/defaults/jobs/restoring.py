@@ -10,7 +10,7 @@ from portal import db
 from portal.api.auth import tokens
 from portal.api.models import TokenKind
 from portal.audit.recovery import list_recoveries
-from portal.members import service as members
+from portal.members.setup.first_run import create_setup_link
 from portal.ops.backup import handover, upload
 from portal.ops.backup.create import create_backup
 from portal.web.installation import INSTALLATION_KEY
@@ -47,7 +47,7 @@ class RecoverFromBackup:
         request.getfixturevalue("monkeypatch").setattr(db, "run_migrations", Mock())
 
     def by_page(self):
-        path = f"/setup/{db.run(members.create_setup_link, now())}/restore"
+        path = f"/setup/{db.run(create_setup_link, now())}/restore"
         with handover.accept_uploads() as pipe:
             file = (io.BytesIO(self.backup.read_bytes()), self.backup.name)
             Browser(self.app).post(path, 303, file=file, key_password="three words and some more")

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 from portal import db
 from portal.api.v1.rounds import Opening, open_round
-from portal.campaigns.service import ensure_joined, list_participants
+from portal.campaigns.participation import ensure_joined, list_participants
 from portal.drafting.service import load_letter
 from tests.support.scenarios.unticking import Unticking
 

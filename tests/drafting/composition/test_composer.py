@@ -7,7 +7,7 @@ from datetime import date
 import pytest
 import tomli_w
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.errors import ValidationError
 from portal.document.markup import strip_markup
 from portal.document.validation import find_document_errors

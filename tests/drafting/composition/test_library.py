@@ -19,7 +19,7 @@ from portal.drafting.composition.clauses import (
     check_clause_usable,
     load_builtin_clauses,
 )
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from tests.conftest import make_actor
 
 REASON = "Read against the official text."
@@ -41,9 +41,7 @@ CUSTOM_CLAUSE = Clause(
 
 def create_user(role, name):
     def make(session, act):
-        return identity.create_person(
-            session, act, email=f"{role}@association.example", name=name, language="en"
-        )
+        return create_person(session, act, email=f"{role}@association.example", name=name, language="en")
 
     return make_actor(role, person_id=db.run(make, make_actor(Role.system)).id, person_name=name)
 

@@ -8,7 +8,8 @@ import sqlalchemy as sa
 from portal import db
 from portal.drafting.discussion import comments, digest, proposals
 from portal.jobs.worker import Worker
-from portal.notifications import delivery, mailer
+from portal.notifications import mailer
+from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
 from tests.drafting.discussion.test_proposals import propose, rewording
 from tests.signoffs.scenario import build_scenario
@@ -34,9 +35,7 @@ def read_digests(scenario, minutes):
         pass
     query = sa.select(Message.context).where(Message.template == "drafting/digest").order_by(Message.id)
     contexts = db.read(lambda session, _act: session.scalars(query).all(), scenario.staff)
-    return [
-        "\n".join(delivery.render_email("drafting/digest", "en", c, mailer.get_mailer())) for c in contexts
-    ]
+    return ["\n".join(render_email("drafting/digest", "en", c, mailer.get_mailer())) for c in contexts]
 
 
 def test_digest_counts_each_contribution_once_and_is_sent_at_most_hourly(scenario):

@@ -7,16 +7,17 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
-from portal.document import edits, plain_text, redline
+from portal.document import edits, plain_text
+from portal.document.diff import diff_text, rebuild_new_text, rebuild_old_text
 from portal.document.edits import ChangeKind, TextChange
-from portal.document.redline import rebuild_new_text, rebuild_old_text
 from portal.drafting import service, working_copy
 from portal.drafting.discussion import decisions, proposal_queries, proposals
 from portal.drafting.discussion.proposal_rebase import PassageChanged
-from portal.drafting.discussion.proposals import ProposalState
+from portal.drafting.models import ProposalState
 from portal.drafting.visibility import Audience, SharingMode
 from tests.signoffs.scenario import build_scenario
 from tests.support.scenarios.comments import get_latest_revision, get_passage, get_signatory, set_sharing
+from tests.support.stubs import replace_function
 
 
 @pytest.fixture
@@ -62,7 +63,7 @@ def edit_working_copy(scenario, change, language="en"):
 
 def list_proposals(scenario, act=None):
     return db.read(
-        proposals.list_proposals, act or scenario.staff, revision_id=get_latest_revision(scenario).id
+        proposal_queries.list_proposals, act or scenario.staff, revision_id=get_latest_revision(scenario).id
     )
 
 
@@ -220,7 +221,7 @@ def test_proposals_follow_comment_visibility_rules(scenario):
 
 def test_counting_open_proposals_computes_no_diff(scenario, monkeypatch):
     (proposal,) = propose(scenario, rewording(scenario))
-    monkeypatch.setattr(redline, "diff_text", lambda *_texts: pytest.fail("the revision's page only counts"))
+    replace_function(monkeypatch, diff_text, lambda *_texts: pytest.fail("the revision's page only counts"))
     assert (
         db.read(
             proposal_queries.count_open_by_passage,

@@ -6,6 +6,7 @@ from portal import db
 from portal.core.errors import Conflict
 from portal.document.plain_text import remove_ids
 from portal.drafting.discussion import decisions, proposals
+from portal.drafting.discussion.proposal_queries import list_proposals
 from portal.drafting.docx import importer, package, reader
 from portal.drafting.models import Proposal, ProposalState
 from portal.drafting.visibility import Audience
@@ -41,7 +42,7 @@ def upload(draft, word, name="letter.docx"):
 
 
 def list_open(draft):
-    listed = db.read(proposals.list_proposals, draft.scenario.staff, revision_id=draft.revision.id)
+    listed = db.read(list_proposals, draft.scenario.staff, revision_id=draft.revision.id)
     return [proposal for proposal in listed if proposal.is_open]
 
 

@@ -5,20 +5,14 @@ from datetime import date
 
 import pytest
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.document.document import Block, BlockKind
 from portal.drafting.composition.brief import Coalition, Flagship, Tone, brief_from_toml
 from portal.drafting.composition.clauses import load_builtin_clauses
 from portal.drafting.composition.composer import compose_draft
-from portal.drafting.readiness.checks import (
-    CHECKS,
-    GENERAL_CHECKS,
-    ReadinessInput,
-    Severity,
-    allows_opening,
-    run_readiness_checks,
-)
+from portal.drafting.readiness.checks import CHECKS, GENERAL_CHECKS, allows_opening, run_readiness_checks
 from portal.drafting.readiness.consistency_checks import detect_country
+from portal.drafting.readiness.context import ReadinessInput, Severity
 from portal.drafting.wizard.steps import EXAMPLE_BRIEFS
 from portal.rehearsal.example_letters import load_example_brief
 

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from portal import db
 from portal.document.edits import make_rewording
 from portal.drafting.discussion import decisions, proposals
+from portal.drafting.discussion.proposal_queries import list_proposals
 from portal.drafting.visibility import Audience
 from tests.signoffs.scenario import build_scenario
 from tests.support.scenarios.shared_draft import SharedDraft, read_form
@@ -59,7 +60,7 @@ def test_second_insertion_at_one_place_shows_both_and_asks(draft, button):
     assert "Call us." not in draft.text
     draft.submit(question, button)
     assert re.findall(r"\w+ us\.", draft.text) == ["Pay us.", "Call us."]
-    listed = db.read(proposals.list_proposals, draft.scenario.staff, revision_id=draft.revision.id)
+    listed = db.read(list_proposals, draft.scenario.staff, revision_id=draft.revision.id)
     assert [proposal.state for proposal in listed] == ["accepted", "accepted"]
 
 
@@ -72,7 +73,7 @@ def test_own_words_entered_beside_another_change_are_accepted_as_proposed(draft)
     assert unedited.status_code == 422
     assert "with the proposal applied" not in unedited.text
     draft.staff.post(url, data=fields | {"text": fields["text"].replace("ask", "urge")})
-    listed = db.read(proposals.list_proposals, draft.scenario.staff, revision_id=draft.revision.id)
+    listed = db.read(list_proposals, draft.scenario.staff, revision_id=draft.revision.id)
     assert [proposal.state for proposal in listed] == ["accepted", "accepted"]
 
 

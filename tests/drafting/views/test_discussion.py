@@ -9,9 +9,10 @@ from portal import db
 from portal.document import edits
 from portal.document.edits import ChangeKind, TextChange
 from portal.drafting import working_copy
-from portal.drafting.discussion import comments, policy, proposals
+from portal.drafting.discussion import comments, policy, proposal_queries
 from portal.drafting.visibility import SharingMode
-from portal.notifications import delivery, mailer
+from portal.notifications import mailer
+from portal.notifications.content.rendering import render_email
 from tests.application.small_app import client_of, submit
 from tests.drafting.discussion.test_proposals import (
     edit_working_copy,
@@ -148,7 +149,7 @@ def test_moderated_contributions_are_shared_only_after_staff_approval(app, scena
     )
     (thread,), (proposal,) = (
         db.read(read, scenario.staff, revision_id=get_latest_revision(scenario).id)
-        for read in (comments.list_threads, proposals.list_proposals)
+        for read in (comments.list_threads, proposal_queries.list_proposals)
     )
     other_client = client_of(app, get_signatory(scenario, 1))
     assert "For you all." not in other_client.get(passage_path).text
@@ -184,7 +185,7 @@ def test_discussion_email_has_subject_link_and_reason(app, outcome, language):
         "outcome": outcome,
         "reason": "It is long.",
     }
-    subject, text = delivery.render_email(template, language, values, mailer.get_mailer())
+    subject, text = render_email(template, language, values, mailer.get_mailer())
     assert "Fable Video 2" in subject
     assert "/revisions/1/passages/facts/p1\n" in text
     assert ("It is long." in text) == (outcome != "answered")

@@ -16,7 +16,8 @@ from portal.document.document import Block, BlockKind
 from portal.document.plain_text import append_to_body
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
-from portal.drafting.discussion import comments, proposals
+from portal.drafting.discussion import comments
+from portal.drafting.discussion.proposal_queries import list_proposals
 from portal.drafting.docx.package import open_docx
 from portal.drafting.docx.reader import read_docx_edits
 from portal.drafting.docx.writer import DocxMetadata, write_docx
@@ -65,9 +66,7 @@ def upload(client, revision, data, name="Letter <b>.docx"):
 
 def list_contributions(act, revision):
     arguments = {"revision_id": revision.id}
-    return db.read(proposals.list_proposals, act, **arguments), db.read(
-        comments.list_threads, act, **arguments
-    )
+    return db.read(list_proposals, act, **arguments), db.read(comments.list_threads, act, **arguments)
 
 
 @pytest.mark.integration

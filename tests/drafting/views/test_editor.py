@@ -12,7 +12,7 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.drafting import working_copy
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from portal.web.form_recovery import capture_form
 from tests.application.html_checks import ValidatingClient, page, text_of
 from tests.application.small_app import client_of, client_with_new_seat
@@ -189,9 +189,7 @@ def test_editor_shows_who_else_has_the_page_open(app: Flask, scenario: SignoffSc
 
 def create_colleague_client(app: Flask) -> ValidatingClient:
     act = system_actor(datetime.now(UTC))
-    person = db.run(
-        identity.create_person, act, email="kaede@fca.example", name="Kaede Colleague", language="en"
-    )
+    person = db.run(create_person, act, email="kaede@fca.example", name="Kaede Colleague", language="en")
     return client_with_new_seat(
         app, replace(make_actor(Role.case_manager), person_id=person.id, member_id=None)
     )

@@ -14,6 +14,7 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.composition.formulas import get_section_heading
 from portal.drafting.discussion import comments, decisions, proposals
+from portal.drafting.discussion.proposal_queries import list_proposals
 from portal.drafting.imports.letterhead import Letterhead
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
@@ -235,7 +236,7 @@ def test_proposed_list_item_is_inserted_after_sub_items(staff, scenario, importe
         "en-audience": "staff",
     }
     assert staff.post(f"{path}/proposals/en", data=form).status_code == 303
-    (proposal,) = db.read(proposals.list_proposals, scenario.staff, revision_id=imported_revision.id)
+    (proposal,) = db.read(list_proposals, scenario.staff, revision_id=imported_revision.id)
     db.run(decisions.accept_proposal, scenario.staff, proposal_id=proposal.id)
     assert [b.number for b in scenario.publish().document.iter_blocks("en") if b.style == "1."] == [
         1,

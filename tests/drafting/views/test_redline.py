@@ -8,7 +8,7 @@ from flask import Flask
 
 from portal import db
 from portal.drafting import service as drafting
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import cancel_round
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of
 from tests.lib.pdf.poppler import extract_pdf_pages
@@ -61,7 +61,7 @@ def test_company_that_signed_is_linked_to_changes_since_signing(
     scenario.submissions = {}
     scenario.open()
     scenario.sign(0)
-    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Another text.")
+    db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="Another text.")
     scenario.publish("Another deadline.", move_paragraph_and_deadline)
     scenario.publish("A word.", lambda _code, text: text.replace(LATER, LATER[:-2] + "28"))
     first, _, third = list_revision_ids(scenario)

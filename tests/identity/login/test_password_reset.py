@@ -12,11 +12,14 @@ from portal import db
 from portal.core.actor import Factor, FactorKind, system_actor
 from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Role
-from portal.identity import service as identity
+from portal.identity.accounts import disable_account, enable_account
 from portal.identity.login import password_reset
 from portal.identity.models import Challenge, Person
+from portal.identity.people.activity import account_events
+from portal.identity.sessions import load_session, open_session
 from portal.jobs.models import Job
-from portal.members import service as members
+from portal.members.invitations.service import create_first_administrator
+from portal.members.seats.service import add_seat
 from portal.notifications.models import Message
 from tests.conftest import make_actor
 from tests.identity.accounts import (
@@ -125,7 +128,7 @@ def test_password_reset_ends_all_sessions_and_does_not_sign_in(app, browser, use
 @pytest.mark.variation
 def test_reset_request_and_completion_are_recorded_as_account_events(app, browser, user):
     browser.post(request_reset_link(browser), new=NEW_PASSWORD)
-    kinds = [event.kind.value for event in db.read(identity.account_events, make_actor(person_id=user.id))]
+    kinds = [event.kind.value for event in db.read(account_events, make_actor(person_id=user.id))]
     assert kinds == ["password_reset", "reset_asked"]
 
 
@@ -207,12 +210,12 @@ def test_reset_link_expires_after_thirty_minutes(user, app, browser):
         make_system_actor(),
     )
     end = created_at + timedelta(minutes=30)
-    assert db.read(identity.read_reset_link, system_actor(end - timedelta(seconds=1)), token=token)
+    assert db.read(password_reset.read_reset_link, system_actor(end - timedelta(seconds=1)), token=token)
     for late in (end, end + timedelta(seconds=1)):
         with pytest.raises(NotFound):
-            db.read(identity.read_reset_link, system_actor(late), token=token)
+            db.read(password_reset.read_reset_link, system_actor(late), token=token)
         with pytest.raises(NotFound):
-            identity.reset_password(make_actor(at=late), token=token, new=NEW_PASSWORD)
+            password_reset.reset_password(make_actor(at=late), token=token, new=NEW_PASSWORD)
 
 
 @hostile
@@ -313,12 +316,12 @@ def test_forged_host_headers_do_not_affect_reset_email(app, browser, headers):
 @hostile
 def test_disabling_account_voids_reset_link_and_blocks_new_ones(app, browser, user):
     link = request_reset_link(browser)
-    db.run(identity.disable_account, make_system_actor(), person_id=user.id)
+    db.run(disable_account, make_system_actor(), person_id=user.id)
     browser.get(link, 404)
     assert browser.post("/reset", email=EMAIL) == "/reset/sent"
     run_reset_jobs()
     assert len(list_identity_mails("reset")) == 1  # Sent before the account was disabled.
-    db.run(identity.enable_account, make_system_actor(), person_id=user.id)
+    db.run(enable_account, make_system_actor(), person_id=user.id)
     browser.get(link, 404)  # Re-enabling the account does not restore the link.
     assert not can_sign_in(app, NEW_PASSWORD)
 
@@ -422,7 +425,7 @@ def test_reset_request_runs_same_sql_for_known_and_unknown_accounts(app, browser
         listener = lambda _c, _cur, statement, *_a: statements.append(statement)  # noqa: E731, B023
         engine = db.get_database().write
         sa.event.listen(engine, "before_cursor_execute", listener)
-        identity.request_password_reset(
+        password_reset.request_password_reset(
             make_actor(person_id=None, address=f"192.0.2.{len(runs)}"), email=email
         )
         sa.event.remove(engine, "before_cursor_execute", listener)
@@ -443,7 +446,7 @@ def test_reset_emails_per_account_are_limited_per_hour(app, browser):
     run_reset_jobs()
     assert len(list_identity_mails("reset")) == password_reset.MAX_RESET_EMAILS
     later = datetime.now(UTC) + timedelta(minutes=61)
-    identity.request_password_reset(make_actor(person_id=None, at=later), email=EMAIL)
+    password_reset.request_password_reset(make_actor(person_id=None, at=later), email=EMAIL)
     run_reset_jobs(later)
     assert len(list_identity_mails("reset")) == password_reset.MAX_RESET_EMAILS + 1
 
@@ -528,7 +531,7 @@ def test_password_reset_keeps_second_factors_and_ends_verified_session(app, brow
         make_system_actor(),
     )
     grant = db.run(
-        identity.open_session,
+        open_session,
         make_actor(),
         person_id=user.id,
         factors=[Factor(FactorKind.totp, datetime.now(UTC))],
@@ -542,17 +545,14 @@ def test_password_reset_keeps_second_factors_and_ends_verified_session(app, brow
     )
     assert before["totp"]
     assert before == after
-    assert (
-        db.read(lambda s, _a: identity.load_session(s, grant.token, datetime.now(UTC)), make_system_actor())
-        is None
-    )
+    assert db.read(lambda s, _a: load_session(s, grant.token, datetime.now(UTC)), make_system_actor()) is None
     assert "/sign-in" in browser.where("/account")
 
 
 @hostile
 def test_reset_tokens_are_not_interchangeable_with_other_tokens(app, browser, user):
     invitation_token = db.run(
-        members.create_first_administrator, make_system_actor(), email="boss@alliance.example", name="Boss"
+        create_first_administrator, make_system_actor(), email="boss@alliance.example", name="Boss"
     )
     assert 'href="/reset"' in browser.get(f"/reset/{invitation_token}", 404)
     link = request_reset_link(browser)
@@ -603,7 +603,7 @@ def test_reset_form_over_https_accepts_origin_only_referrer(user, tmp_path):
     app = small_app(tmp_path, base_url="https://portal.alliance.example")
     https = {"base_url": "https://portal.alliance.example"}
     client = app.test_client()
-    identity.request_password_reset(make_actor(person_id=None), email=EMAIL)
+    password_reset.request_password_reset(make_actor(person_id=None), email=EMAIL)
     run_reset_jobs()
     link = list_identity_mails()[-1].link
     token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get(link, **https).text).group(1)
@@ -632,7 +632,7 @@ def test_guessing_reset_tokens_is_rate_limited_per_ip(app, browser):
 def test_staff_pages_do_not_show_reset_link(app, browser, user):
     admin = make_account("boss@alliance.example", "Boss")
     db.run(
-        members.add_seat,
+        add_seat,
         make_system_actor(),
         person_id=admin.id,
         member_id=None,
@@ -650,6 +650,6 @@ def test_reset_job_records_requesters_ip_address(app, browser, user):
     visitor = Browser(app)
     visitor.client.environ_base["REMOTE_ADDR"] = "203.0.113.77"
     request_reset_link(visitor)
-    (event,) = db.read(identity.account_events, make_actor(person_id=user.id))
+    (event,) = db.read(account_events, make_actor(person_id=user.id))
     assert (event.address, event.by_other) == ("203.0.113.77", False)
     assert "203.0.113.77" in list_identity_mails()[-1].text

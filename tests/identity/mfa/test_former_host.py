@@ -11,12 +11,16 @@ from portal import db
 from portal.core.actor import Factor, FactorKind, StepUpProof, step_up_binding, system_actor
 from portal.core.errors import Conflict
 from portal.core.permissions import Permission, Role
-from portal.identity import service as identity
+from portal.identity import sessions
+from portal.identity.login.service import sign_in_with_passkey
+from portal.identity.login.step_up import get_step_up_factors
 from portal.identity.mfa import service as mfa
 from portal.identity.mfa import totp
+from portal.identity.mfa.verification import SIGN_IN, create_authentication_options
 from portal.identity.models import Passkey, Person
 from portal.identity.people.credentials import has_password_or_passkey
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.seats.service import add_seat
 from portal.notifications import mailer
 from tests.conftest import make_actor
 from tests.identity.mfa.authenticator import SoftwareAuthenticator
@@ -39,15 +43,15 @@ def browser(database, tmp_path):
 def act(browser):
     """Return an administrator who has just confirmed their identity to change their factors."""
     system = system_actor(datetime.now(UTC))
-    person = db.run(identity.create_person, system, email=EMAIL, name="Aya", language="en", password=PASSWORD)
-    db.run(members.add_seat, system, person_id=person.id, member_id=None, roles=[Role.administrator])
+    person = db.run(create_person, system, email=EMAIL, name="Aya", language="en", password=PASSWORD)
+    db.run(add_seat, system, person_id=person.id, member_id=None, roles=[Role.administrator])
     proof = StepUpProof(Permission.factor_change, step_up_binding(person.id), system.at)
     return replace(make_actor(at=system.at, person_id=person.id), proof=proof)
 
 
 def open_session(act):
     factors = [Factor(FactorKind.password, act.at)]
-    return db.run(identity.open_session, act, person_id=act.person_id, factors=factors)
+    return db.run(sessions.open_session, act, person_id=act.person_id, factors=factors)
 
 
 def add_passkey(act, host, recovery=()):
@@ -56,9 +60,9 @@ def add_passkey(act, host, recovery=()):
     origin = current.base_url if host == "localhost" else f"https://{host}"
     device = SoftwareAuthenticator(rp_id=host, origin=origin)
     mailer.configure_mailer(replace(current, base_url=origin))
-    options = db.run(identity.create_registration_options, act, session_id=grant.session_id)
+    options = db.run(mfa.create_registration_options, act, session_id=grant.session_id)
     answer = device.create(options)
-    db.run(identity.add_passkey, act, token=grant.token, answer=answer, name="Phone", recovery=recovery)
+    db.run(mfa.add_passkey, act, token=grant.token, answer=answer, name="Phone", recovery=recovery)
     mailer.configure_mailer(current)
     return device
 
@@ -95,7 +99,7 @@ def test_recovery_code_signs_in_and_later_pages_explain_passkey(browser, act):
 def test_password_cannot_replace_passkey_of_former_host(act):
     add_passkey(act, OLD_HOST, totp.new_recovery_codes())
     token = open_session(act).token
-    ways = db.read(identity.get_step_up_factors, act, token=token, permission=Permission.factor_change)
+    ways = db.read(get_step_up_factors, act, token=token, permission=Permission.factor_change)
     assert ways == {FactorKind.recovery}
 
 
@@ -106,12 +110,12 @@ def test_new_passkey_is_offered_and_cannot_be_removed_before_former_one(browser,
     assert "Use your passkey" in page
     assert OLD_HOST not in page
 
-    ids = {key.former_host: key.id for key in db.read(identity.get_own_factors, act).passkeys}
+    ids = {key.former_host: key.id for key in db.read(mfa.get_own_factors, act).passkeys}
     args = {"session_id": open_session(act).session_id, "needed": True}
     with pytest.raises(Conflict, match="only method that works"):
-        db.run(identity.remove_passkey, act, passkey_id=ids[None], **args)
-    db.run(identity.remove_passkey, act, passkey_id=ids[OLD_HOST], **args)
-    assert [key.id for key in db.read(identity.get_own_factors, act).passkeys] == [ids[None]]
+        db.run(mfa.remove_passkey, act, passkey_id=ids[None], **args)
+    db.run(mfa.remove_passkey, act, passkey_id=ids[OLD_HOST], **args)
+    assert [key.id for key in db.read(mfa.get_own_factors, act).passkeys] == [ids[None]]
 
 
 def test_passkey_of_former_host_is_not_a_way_to_sign_in_without_password(act, database):
@@ -127,6 +131,6 @@ def test_passkey_of_earlier_release_is_offered_and_learns_host_when_used(browser
         connection.execute(sa.update(Passkey).values(host=None))
     assert "Use your passkey" in enter_password(browser)
 
-    options = db.run(identity.create_authentication_options, act, purpose=identity.SIGN_IN)
-    identity.sign_in_with_passkey(act, answer=device.sign(options))
+    options = db.run(create_authentication_options, act, purpose=SIGN_IN)
+    sign_in_with_passkey(act, answer=device.sign(options))
     assert [row.host for row in db.fetch(mfa.list_active_passkeys, act.person_id)] == ["localhost"]

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from portal.config import from_environment
+from portal.config.environment import from_environment
 from portal.identity.mfa import passkeys
 
 

@@ -7,8 +7,10 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.registry.service import create_member, find_association, set_association
+from portal.members.registry.validation import member_row
+from portal.members.seats.service import add_seat, end_seat
 from tests.identity.pages import Browser, small_app
 from tests.members.conftest import ASSOCIATION, PASSWORD
 from tests.support.sessions import client_for
@@ -22,7 +24,7 @@ def make_system_actor():
 
 def require_second_factor(required: bool) -> None:
     db.run(
-        members.set_association,
+        set_association,
         make_system_actor(),
         **ASSOCIATION,
         choices={"second_factor_for_all": required},
@@ -33,13 +35,13 @@ def require_second_factor(required: bool) -> None:
 def app(database, tmp_path):
     application = small_app(tmp_path)
     require_second_factor(False)
-    row = members.member_row({"name_en": "Mizuki Music Inc.", "category": "music", "country": "JP"})
-    member = db.run(members.create_member, make_system_actor(), row=row)
+    row = member_row({"name_en": "Mizuki Music Inc.", "category": "music", "country": "JP"})
+    member = db.run(create_member, make_system_actor(), row=row)
     person = db.run(
-        identity.create_person, make_system_actor(), email=EMAIL, name="Aya", language="en", password=PASSWORD
+        create_person, make_system_actor(), email=EMAIL, name="Aya", language="en", password=PASSWORD
     )
     seat_fields = {"person_id": person.id, "member_id": member.id, "roles": [Role.viewer]}
-    application.seat = db.run(members.add_seat, make_system_actor(), **seat_fields)
+    application.seat = db.run(add_seat, make_system_actor(), **seat_fields)
     return application
 
 
@@ -96,7 +98,7 @@ def test_last_second_factor_cannot_be_removed_while_required_for_all(app):
 @pytest.mark.variation
 def test_user_without_seat_is_not_prompted_for_second_factor(app):
     require_second_factor(True)
-    db.run(members.end_seat, make_system_actor(), seat_id=app.seat.id)
+    db.run(end_seat, make_system_actor(), seat_id=app.seat.id)
     browser = Browser(app)
     browser.post("/sign-in", email=EMAIL, password=PASSWORD)
     # The redirect leads to the seat chooser instead of second-factor enrolment.
@@ -104,16 +106,16 @@ def test_user_without_seat_is_not_prompted_for_second_factor(app):
 
 
 def test_administrator_toggles_second_factor_requirement_on_association_page(app):
-    person = db.run(identity.create_person, make_system_actor(), email="s@a.example", name="S", language="en")
+    person = db.run(create_person, make_system_actor(), email="s@a.example", name="S", language="en")
     roles = [Role.administrator, Role.case_manager]
-    seat = db.run(members.add_seat, make_system_actor(), person_id=person.id, member_id=None, roles=roles)
+    seat = db.run(add_seat, make_system_actor(), person_id=person.id, member_id=None, roles=roles)
     staff = Browser(app)
     staff.client = client_for(app, person.id, seat.id)
     text = staff.get("/settings/rules")
     assert "Staff and officers must always use" in text
     form_version = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
     staff.post("/settings/rules", shown=form_version, second_factor_for_all="y")
-    assert db.read(members.find_association, make_system_actor()).second_factor_for_all
+    assert db.read(find_association, make_system_actor()).second_factor_for_all
     form_version = staff.get("/settings/rules").split('name="shown"')[1].split('value="')[1].split('"')[0]
     staff.post("/settings/rules", shown=form_version)
-    assert not db.read(members.find_association, make_system_actor()).second_factor_for_all
+    assert not db.read(find_association, make_system_actor()).second_factor_for_all

@@ -6,7 +6,7 @@ import lxml.html
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from tests.identity.pages import Browser, small_app
 from tests.support.sessions import ensure_authenticator
 
@@ -15,7 +15,7 @@ CREDENTIALS = {"email": "aya@mizuki.example", "password": "paper boats under the
 
 def test_rejected_code_is_cleared_so_that_a_recovery_code_can_follow(database, tmp_path):
     browser, system = Browser(small_app(tmp_path)), system_actor(datetime.now(UTC))
-    ensure_authenticator(db.run(identity.create_person, system, name="Aya", language="en", **CREDENTIALS).id)
+    ensure_authenticator(db.run(create_person, system, name="Aya", language="en", **CREDENTIALS).id)
     page = browser.second_step(browser.post("/sign-in", 200, **CREDENTIALS), 422, code="12345")
     (field,) = lxml.html.fromstring(page).xpath("//input[@name='code']")
     assert not field.value

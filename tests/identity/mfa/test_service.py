@@ -20,13 +20,15 @@ from portal.core.errors import (
     ValidationError,
 )
 from portal.core.permissions import Permission
-from portal.identity import service as identity
 from portal.identity.login import service as login
 from portal.identity.login import step_up
 from portal.identity.mfa import service as mfa
 from portal.identity.mfa import totp, verification
 from portal.identity.models import Passkey, RecoveryCode, SignInSession, Totp
-from portal.notifications import delivery, mailer
+from portal.identity.people.service import create_person
+from portal.identity.sessions import SessionGrant, load_session, open_session
+from portal.notifications import mailer
+from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
 from tests.conftest import make_actor
 from tests.identity.mfa.authenticator import PRESENT, SoftwareAuthenticator, flip_response_bit
@@ -51,7 +53,7 @@ def _configure_mailer():
 @pytest.fixture
 def person(database):
     return db.run(
-        identity.create_person,
+        create_person,
         system_actor(AT),
         email=EMAIL,
         name="水城 彩",
@@ -69,9 +71,9 @@ def anonymous(later: float = 0) -> Actor:
     return replace(make_actor(at=at(later)), person_id=None, proof=None)
 
 
-def start_session(person, *kinds: FactorKind, later: float = 0) -> identity.SessionGrant:
+def start_session(person, *kinds: FactorKind, later: float = 0) -> SessionGrant:
     factors = [Factor(kind, at(later)) for kind in kinds or (FactorKind.password,)]
-    return db.run(identity.open_session, anonymous(later), person_id=person.id, factors=factors)
+    return db.run(open_session, anonymous(later), person_id=person.id, factors=factors)
 
 
 def factor_change_actor(person, later: float = 0) -> Actor:
@@ -81,7 +83,7 @@ def factor_change_actor(person, later: float = 0) -> Actor:
 
 
 def enrol_app(person) -> str:
-    db.run(identity.store_totp_secret, system_actor(AT), person_id=person.id, secret=SECRET)
+    db.run(mfa.store_totp_secret, system_actor(AT), person_id=person.id, secret=SECRET)
     return SECRET
 
 
@@ -93,13 +95,13 @@ def code(later: float = 0, secret: str = SECRET) -> str:
 def enrol_passkey(person, later: float = 0, **overrides) -> SoftwareAuthenticator:
     device, grant = SoftwareAuthenticator(**overrides), start_session(person, later=later)
     act = factor_change_actor(person, later)
-    options = db.run(identity.create_registration_options, act, session_id=grant.session_id)
-    db.run(identity.add_passkey, act, token=grant.token, answer=device.create(options), name="Phone")
+    options = db.run(mfa.create_registration_options, act, session_id=grant.session_id)
+    db.run(mfa.add_passkey, act, token=grant.token, answer=device.create(options), name="Phone")
     return device
 
 
 def sign_in_options(later: float = 0) -> str:
-    return db.run(identity.create_authentication_options, anonymous(later), purpose=identity.SIGN_IN)
+    return db.run(verification.create_authentication_options, anonymous(later), purpose=verification.SIGN_IN)
 
 
 def list_factor_mails(database) -> list[str]:
@@ -121,46 +123,46 @@ def list_log_kinds(database) -> list[str]:
 @pytest.mark.asvs("6.3.3", "6.3.4")
 def test_enrolled_user_gets_session_only_after_valid_second_factor(person, database):
     enrol_app(person)
-    step = identity.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
-    assert isinstance(step, identity.SecondStep)
+    step = login.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
+    assert isinstance(step, login.SecondStep)
     assert (step.passkey, step.app, step.recovery) == (False, True, False)
     with database.read.connect() as connection:
         assert connection.execute(sa.select(sa.func.count()).select_from(SignInSession)).scalar() == 0
     with pytest.raises(ValidationError):
-        identity.complete_second_step(
-            anonymous(), token=step.token, answer=identity.SubmittedCredentials(code="000000")
+        login.complete_second_step(
+            anonymous(), token=step.token, answer=verification.SubmittedCredentials(code="000000")
         )
-    grant = identity.complete_second_step(
-        anonymous(), token=step.token, answer=identity.SubmittedCredentials(code=code())
+    grant = login.complete_second_step(
+        anonymous(), token=step.token, answer=verification.SubmittedCredentials(code=code())
     )
-    view = db.read(lambda s, _a: identity.load_session(s, grant.token, at(1)), anonymous(1))
+    view = db.read(lambda s, _a: load_session(s, grant.token, at(1)), anonymous(1))
     assert view.is_strong
     assert [factor.kind for factor in view.factors] == [FactorKind.password, FactorKind.totp]
     with pytest.raises(Forbidden):  # The step token is single-use.
-        identity.complete_second_step(
-            anonymous(31), token=step.token, answer=identity.SubmittedCredentials(code=code(31))
+        login.complete_second_step(
+            anonymous(31), token=step.token, answer=verification.SubmittedCredentials(code=code(31))
         )
 
 
 def test_second_sign_in_step_expires_after_ten_minutes(person):
     enrol_app(person)
-    step = identity.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
+    step = login.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
     with pytest.raises(Forbidden):
-        identity.complete_second_step(
-            anonymous(601), token=step.token, answer=identity.SubmittedCredentials(code=code(601))
+        login.complete_second_step(
+            anonymous(601), token=step.token, answer=verification.SubmittedCredentials(code=code(601))
         )
-    assert db.read(identity.get_second_step, anonymous(601), token=step.token) is None
+    assert db.read(login.get_second_step, anonymous(601), token=step.token) is None
 
 
 def test_password_change_cancels_pending_second_step(person):
     enrol_app(person)
-    step = identity.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
+    step = login.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
     grant = start_session(person)
     act = make_actor(at=at(), person_id=person.id)
-    identity.change_password(act, token=grant.token, old=PASSWORD, new="seven crows above the harbour")
+    login.change_password(act, token=grant.token, old=PASSWORD, new="seven crows above the harbour")
     with pytest.raises(Forbidden):
-        identity.complete_second_step(
-            anonymous(), token=step.token, answer=identity.SubmittedCredentials(code=code())
+        login.complete_second_step(
+            anonymous(), token=step.token, answer=verification.SubmittedCredentials(code=code())
         )
 
 
@@ -168,18 +170,18 @@ def test_password_change_cancels_pending_second_step(person):
 @pytest.mark.asvs("6.3.1")
 def test_wrong_totp_codes_trigger_delay_that_also_blocks_correct_code(person):
     enrol_app(person)
-    step = identity.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
+    step = login.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
     for _ in range(5):
         with pytest.raises(ValidationError):
-            identity.complete_second_step(
-                anonymous(), token=step.token, answer=identity.SubmittedCredentials(code="123456")
+            login.complete_second_step(
+                anonymous(), token=step.token, answer=verification.SubmittedCredentials(code="123456")
             )
     with pytest.raises(RateLimitExceeded):
-        identity.complete_second_step(
-            anonymous(), token=step.token, answer=identity.SubmittedCredentials(code=code())
+        login.complete_second_step(
+            anonymous(), token=step.token, answer=verification.SubmittedCredentials(code=code())
         )
-    answer = identity.SubmittedCredentials(code=code(3))
-    assert identity.complete_second_step(anonymous(3), token=step.token, answer=answer).person_id == person.id
+    answer = verification.SubmittedCredentials(code=code(3))
+    assert login.complete_second_step(anonymous(3), token=step.token, answer=answer).person_id == person.id
 
 
 # --- codes --------------------------------------------------------------------------------------------
@@ -191,17 +193,17 @@ def test_used_totp_code_and_earlier_codes_are_rejected(person):
     purpose = verification.AuthPurpose("second-step", "", person.id)
     assert (
         verification.verify_second_factor(
-            anonymous(), identity.SubmittedCredentials(code=code()), purpose=purpose
+            anonymous(), verification.SubmittedCredentials(code=code()), purpose=purpose
         ).kind
         is FactorKind.totp
     )
     for stale_code in (code(), code(-30)):
         with pytest.raises(ValidationError):
             verification.verify_second_factor(
-                anonymous(), identity.SubmittedCredentials(code=stale_code), purpose=purpose
+                anonymous(), verification.SubmittedCredentials(code=stale_code), purpose=purpose
             )
     verification.verify_second_factor(
-        anonymous(30), identity.SubmittedCredentials(code=code(30)), purpose=purpose
+        anonymous(30), verification.SubmittedCredentials(code=code(30)), purpose=purpose
     )
 
 
@@ -246,24 +248,24 @@ def test_recovery_code_works_once_notifies_user_and_allows_factor_change(person,
     enrol_app(person)
     codes = totp.new_recovery_codes()
     db.run(mfa.store_recovery_codes, factor_change_actor(person), person_id=person.id, recovery=codes)
-    step = identity.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
+    step = login.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
     typed = codes[3].lower().replace("-", " ")
-    grant = identity.complete_second_step(
-        anonymous(), token=step.token, answer=identity.SubmittedCredentials(code=typed)
+    grant = login.complete_second_step(
+        anonymous(), token=step.token, answer=verification.SubmittedCredentials(code=typed)
     )
     assert list_factor_mails(database) == ["code_used"]
     assert db.read(lambda s, _a: mfa.enrolled_factors(s, person.id), anonymous()).recovery_left == 9
     # For five minutes it allows replacing the lost factor, and nothing else.
     binding = mfa.get_factor_change_binding(person.id)
     arguments = {"token": grant.token, "permission": Permission.factor_change, "about": binding}
-    assert db.read(identity.get_current_proof, anonymous(60), **arguments) is not None
-    assert db.read(identity.get_current_proof, anonymous(301), **arguments) is None
+    assert db.read(step_up.get_current_proof, anonymous(60), **arguments) is not None
+    assert db.read(step_up.get_current_proof, anonymous(301), **arguments) is None
     signoff_args = {**arguments, "permission": Permission.signoff_place}
-    assert db.read(identity.get_current_proof, anonymous(60), **signoff_args) is None
-    step = identity.sign_in(anonymous(60), email=EMAIL, password=PASSWORD)
+    assert db.read(step_up.get_current_proof, anonymous(60), **signoff_args) is None
+    step = login.sign_in(anonymous(60), email=EMAIL, password=PASSWORD)
     with pytest.raises(ValidationError) as caught:
-        identity.complete_second_step(
-            anonymous(60), token=step.token, answer=identity.SubmittedCredentials(code=codes[3])
+        login.complete_second_step(
+            anonymous(60), token=step.token, answer=verification.SubmittedCredentials(code=codes[3])
         )
     assert "This recovery code" in str(caught.value.problems[0].sentence)
 
@@ -278,14 +280,14 @@ def test_recovery_code_is_rejected_as_step_up_for_signoff(person):
             grant.token,
             Permission.signoff_place,
             "x",
-            identity.SubmittedCredentials(code=codes[0]),
+            verification.SubmittedCredentials(code=codes[0]),
             anonymous(),
         )
 
 
 def test_another_users_recovery_code_is_rejected(person):
     other = db.run(
-        identity.create_person,
+        create_person,
         system_actor(AT),
         email="b@b.example",
         name="B",
@@ -295,10 +297,10 @@ def test_another_users_recovery_code_is_rejected(person):
     codes = totp.new_recovery_codes()
     db.run(mfa.store_recovery_codes, factor_change_actor(other), person_id=other.id, recovery=codes)
     enrol_app(person)
-    step = identity.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
+    step = login.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
     with pytest.raises(ValidationError):
-        identity.complete_second_step(
-            anonymous(), token=step.token, answer=identity.SubmittedCredentials(code=codes[0])
+        login.complete_second_step(
+            anonymous(), token=step.token, answer=verification.SubmittedCredentials(code=codes[0])
         )
 
 
@@ -308,9 +310,9 @@ def test_another_users_recovery_code_is_rejected(person):
 @pytest.mark.variation
 def test_passkey_sign_in_counts_as_two_factors(person, database):
     device = enrol_passkey(person)
-    grant = identity.sign_in_with_passkey(anonymous(5), answer=device.sign(sign_in_options()))
+    grant = login.sign_in_with_passkey(anonymous(5), answer=device.sign(sign_in_options()))
     assert grant.person_id == person.id
-    view = db.read(lambda s, _a: identity.load_session(s, grant.token, at(6)), anonymous(6))
+    view = db.read(lambda s, _a: load_session(s, grant.token, at(6)), anonymous(6))
     assert view.is_strong
     assert view.factors[0].detail == {"name": "Phone"}
     assert list_factor_mails(database) == ["passkey_added"]
@@ -320,10 +322,10 @@ def test_passkey_sign_in_counts_as_two_factors(person, database):
 @pytest.mark.variation
 def test_passkey_is_accepted_as_second_step_after_password(person):
     device = enrol_passkey(person)
-    step = identity.sign_in(anonymous(5), email=EMAIL, password=PASSWORD)
-    options = db.run(identity.create_second_step_options, anonymous(5), token=step.token)
-    answer = identity.SubmittedCredentials(passkey=device.sign(options))
-    assert identity.complete_second_step(anonymous(6), token=step.token, answer=answer).person_id == person.id
+    step = login.sign_in(anonymous(5), email=EMAIL, password=PASSWORD)
+    options = db.run(login.create_second_step_options, anonymous(5), token=step.token)
+    answer = verification.SubmittedCredentials(passkey=device.sign(options))
+    assert login.complete_second_step(anonymous(6), token=step.token, answer=answer).person_id == person.id
 
 
 def test_passkey_can_be_renamed(person):
@@ -331,9 +333,7 @@ def test_passkey_can_be_renamed(person):
         return db.read(lambda s, _a: mfa.enrolled_factors(s, person.id), anonymous()).passkeys[0]
 
     enrol_passkey(person)
-    db.run(
-        identity.rename_passkey, factor_change_actor(person), passkey_id=get_passkey().id, name=" 会社の鍵 "
-    )
+    db.run(mfa.rename_passkey, factor_change_actor(person), passkey_id=get_passkey().id, name=" 会社の鍵 ")
     assert get_passkey().name == "会社の鍵"
 
 
@@ -359,7 +359,7 @@ def _user_not_present(device: SoftwareAuthenticator) -> str:
 
 def _replayed(device: SoftwareAuthenticator) -> str:
     answer = device.sign(sign_in_options())
-    identity.sign_in_with_passkey(anonymous(), answer=answer)
+    login.sign_in_with_passkey(anonymous(), answer=answer)
     return answer
 
 
@@ -367,12 +367,10 @@ def _step_up_challenge(device: SoftwareAuthenticator) -> str:
     """Sign a step-up challenge, for use in a sign-in."""
     with db.get_database().read.connect() as connection:
         person_id = connection.execute(sa.select(Passkey.person_id)).scalar_one()
-    grant = db.run(
-        identity.open_session, anonymous(), person_id=person_id, factors=[Factor(FactorKind.passkey, AT)]
-    )
+    grant = db.run(open_session, anonymous(), person_id=person_id, factors=[Factor(FactorKind.passkey, AT)])
     return device.sign(
         db.run(
-            identity.create_step_up_options,
+            step_up.create_step_up_options,
             anonymous(),
             token=grant.token,
             permission=Permission.signoff_place,
@@ -413,7 +411,7 @@ def test_invalid_passkey_response_is_rejected(person, name):
     device = enrol_passkey(person)
     answer = INVALID_RESPONSES[name](device)
     with pytest.raises(ValidationError):
-        identity.sign_in_with_passkey(anonymous(), answer=answer)
+        login.sign_in_with_passkey(anonymous(), answer=answer)
 
 
 def test_invalid_passkey_response_consumes_challenge(person):
@@ -421,22 +419,22 @@ def test_invalid_passkey_response_consumes_challenge(person):
     valid = device.sign(options)
     for answer in (flip_response_bit(valid, "signature"), valid):
         with pytest.raises(ValidationError):
-            identity.sign_in_with_passkey(anonymous(), answer=answer)
+            login.sign_in_with_passkey(anonymous(), answer=answer)
 
 
 @pytest.mark.variation
 def test_decreased_passkey_counter_is_rejected_and_reported(person, database):
     device = enrol_passkey(person)
     device.count = 40
-    identity.sign_in_with_passkey(anonymous(), answer=device.sign(sign_in_options()))
+    login.sign_in_with_passkey(anonymous(), answer=device.sign(sign_in_options()))
     device.count = 10
     with pytest.raises(ValidationError):
-        identity.sign_in_with_passkey(anonymous(), answer=device.sign(sign_in_options()))
+        login.sign_in_with_passkey(anonymous(), answer=device.sign(sign_in_options()))
     assert list_factor_mails(database)[-1] == "passkey_doubted"
     assert list_log_kinds(database)[-1] == "identity:passkey:doubted"
     # A low counter with an invalid signature sends no warning, or anyone could alarm any user.
     with pytest.raises(ValidationError):
-        identity.sign_in_with_passkey(
+        login.sign_in_with_passkey(
             anonymous(), answer=flip_response_bit(device.sign(sign_in_options()), "signature")
         )
     assert list_factor_mails(database).count("passkey_doubted") == 1
@@ -448,7 +446,7 @@ def test_passkey_without_signature_counter_is_accepted(person):
         session.execute(sa.update(Passkey).values(sign_count=0))
     for _ in range(2):
         device.count = -1
-        grant = identity.sign_in_with_passkey(anonymous(), answer=device.sign(sign_in_options()))
+        grant = login.sign_in_with_passkey(anonymous(), answer=device.sign(sign_in_options()))
         assert grant.person_id == person.id
 
 
@@ -469,17 +467,15 @@ def test_passkey_with_overlong_credential_id_is_rejected(person):
 def test_passkey_registration_challenge_is_single_use_session_bound_and_expires(person):
     device, first, other = SoftwareAuthenticator(), start_session(person), start_session(person)
     act = factor_change_actor(person)
-    answer = device.create(db.run(identity.create_registration_options, act, session_id=first.session_id))
+    answer = device.create(db.run(mfa.create_registration_options, act, session_id=first.session_id))
     with pytest.raises(ValidationError):
-        db.run(identity.add_passkey, act, token=other.token, answer=answer, name="x")
-    grant = db.run(identity.add_passkey, act, token=first.token, answer=answer, name="x")
+        db.run(mfa.add_passkey, act, token=other.token, answer=answer, name="x")
+    grant = db.run(mfa.add_passkey, act, token=first.token, answer=answer, name="x")
     with pytest.raises(ValidationError):
-        db.run(identity.add_passkey, act, token=grant.token, answer=answer, name="x")
-    late = device.create(db.run(identity.create_registration_options, act, session_id=first.session_id))
+        db.run(mfa.add_passkey, act, token=grant.token, answer=answer, name="x")
+    late = device.create(db.run(mfa.create_registration_options, act, session_id=first.session_id))
     with pytest.raises(ValidationError):
-        db.run(
-            identity.add_passkey, factor_change_actor(person, 301), token=grant.token, answer=late, name="x"
-        )
+        db.run(mfa.add_passkey, factor_change_actor(person, 301), token=grant.token, answer=late, name="x")
 
 
 def test_passkeys_are_unavailable_for_ip_address_or_plain_http_base_url():
@@ -499,15 +495,15 @@ def test_passkeys_are_unavailable_for_ip_address_or_plain_http_base_url():
 
 def sign_step_up_challenge(
     device, grant, permission, about, later: float = 0
-) -> identity.SubmittedCredentials:
+) -> verification.SubmittedCredentials:
     options = db.run(
-        identity.create_step_up_options,
+        step_up.create_step_up_options,
         anonymous(later),
         token=grant.token,
         permission=permission,
         about=about,
     )
-    return identity.SubmittedCredentials(passkey=device.sign(options))
+    return verification.SubmittedCredentials(passkey=device.sign(options))
 
 
 @pytest.mark.asvs("7.5.3")
@@ -534,7 +530,7 @@ def test_passkey_step_up_is_rejected_for_other_session_other_user_or_when_late(p
     with pytest.raises(ValidationError):
         step_up.perform_step_up(other_grant.token, Permission.signoff_place, "x", answer, anonymous())
     other_person = db.run(
-        identity.create_person,
+        create_person,
         system_actor(AT),
         email="b@b.example",
         name="B",
@@ -556,7 +552,7 @@ def test_password_step_up_of_enrolled_user_requires_two_factor_session(person):
         weak.token,
         Permission.signoff_place,
         "x",
-        identity.SubmittedCredentials(password=PASSWORD),
+        verification.SubmittedCredentials(password=PASSWORD),
         anonymous(),
     )
     weak = start_session(person)
@@ -566,11 +562,11 @@ def test_password_step_up_of_enrolled_user_requires_two_factor_session(person):
             weak.token,
             Permission.signoff_place,
             "x",
-            identity.SubmittedCredentials(password=PASSWORD),
+            verification.SubmittedCredentials(password=PASSWORD),
             anonymous(),
         )
     strong = start_session(person, FactorKind.password, FactorKind.totp)
-    credentials = identity.SubmittedCredentials(password=PASSWORD)
+    credentials = verification.SubmittedCredentials(password=PASSWORD)
     proof, strong = step_up.perform_step_up(
         strong.token, Permission.signoff_place, "x", credentials, anonymous()
     )
@@ -579,7 +575,11 @@ def test_password_step_up_of_enrolled_user_requires_two_factor_session(person):
     with pytest.raises(ValidationError):  # A password never authorizes a factor change.
         step_up.perform_step_up(strong.token, Permission.factor_change, about, credentials, anonymous())
     step_up.perform_step_up(
-        strong.token, Permission.factor_change, about, identity.SubmittedCredentials(code=code()), anonymous()
+        strong.token,
+        Permission.factor_change,
+        about,
+        verification.SubmittedCredentials(code=code()),
+        anonymous(),
     )
 
 
@@ -587,12 +587,12 @@ def test_password_step_up_of_enrolled_user_requires_two_factor_session(person):
 def test_upgrading_session_with_second_factor_rotates_token(person):
     enrol_app(person)
     weak = start_session(person)
-    strong = identity.upgrade_session(
-        anonymous(), token=weak.token, answer=identity.SubmittedCredentials(code=code())
+    strong = login.upgrade_session(
+        anonymous(), token=weak.token, answer=verification.SubmittedCredentials(code=code())
     )
     assert strong.token != weak.token
-    assert db.read(lambda s, _a: identity.load_session(s, weak.token, at(1)), anonymous(1)) is None
-    assert db.read(lambda s, _a: identity.load_session(s, strong.token, at(1)), anonymous(1)).is_strong
+    assert db.read(lambda s, _a: load_session(s, weak.token, at(1)), anonymous(1)) is None
+    assert db.read(lambda s, _a: load_session(s, strong.token, at(1)), anonymous(1)).is_strong
 
 
 # --- factor changes -----------------------------------------------------------------------------------
@@ -610,17 +610,17 @@ def test_removing_passkey_requires_step_up_notifies_and_ends_other_sessions(pers
     )
     for act in (no_proof, wrong_proof, replace(factor_change_actor(person), at=at(301))):
         with pytest.raises(StepUpRequiredError):
-            db.run(identity.remove_passkey, act, **arguments)
+            db.run(mfa.remove_passkey, act, **arguments)
     with pytest.raises(Conflict):
-        db.run(identity.remove_passkey, factor_change_actor(person), **{**arguments, "needed": True})
-    db.run(identity.remove_passkey, factor_change_actor(person), **arguments)
+        db.run(mfa.remove_passkey, factor_change_actor(person), **{**arguments, "needed": True})
+    db.run(mfa.remove_passkey, factor_change_actor(person), **arguments)
     assert list_factor_mails(database) == ["passkey_added", "passkey_removed"]
-    assert db.read(lambda s, _a: identity.load_session(s, other.token, at(1)), anonymous(1)) is None
-    assert db.read(lambda s, _a: identity.load_session(s, grant.token, at(1)), anonymous(1)) is not None
+    assert db.read(lambda s, _a: load_session(s, other.token, at(1)), anonymous(1)) is None
+    assert db.read(lambda s, _a: load_session(s, grant.token, at(1)), anonymous(1)) is not None
     with pytest.raises(ValidationError):
-        identity.sign_in_with_passkey(anonymous(), answer=device.sign(sign_in_options()))
+        login.sign_in_with_passkey(anonymous(), answer=device.sign(sign_in_options()))
     with pytest.raises(NotFound):
-        db.run(identity.remove_passkey, factor_change_actor(person), **arguments)
+        db.run(mfa.remove_passkey, factor_change_actor(person), **arguments)
 
 
 def test_user_who_needs_second_factor_can_remove_any_but_the_last(person):
@@ -628,14 +628,12 @@ def test_user_who_needs_second_factor_can_remove_any_but_the_last(person):
     enrol_app(person)
     grant = start_session(person)
     arguments = {"session_id": grant.session_id, "needed": True}
-    db.run(identity.remove_app, factor_change_actor(person), **arguments)
+    db.run(mfa.remove_app, factor_change_actor(person), **arguments)
     enrol_app(person)
     enrolled = db.read(lambda s, _a: mfa.enrolled_factors(s, person.id), anonymous())
-    db.run(
-        identity.remove_passkey, factor_change_actor(person), passkey_id=enrolled.passkeys[0].id, **arguments
-    )
+    db.run(mfa.remove_passkey, factor_change_actor(person), passkey_id=enrolled.passkeys[0].id, **arguments)
     with pytest.raises(Conflict):
-        db.run(identity.remove_app, factor_change_actor(person), **arguments)
+        db.run(mfa.remove_app, factor_change_actor(person), **arguments)
 
 
 @pytest.mark.asvs("6.2.1")
@@ -643,21 +641,21 @@ def test_short_password_is_allowed_only_with_second_factor(person):
     short, grant = "harb0ur7", start_session(person)
     act = make_actor(at=at(), person_id=person.id)
     with pytest.raises(ValidationError):
-        identity.change_password(act, token=grant.token, old=PASSWORD, new=short)
+        login.change_password(act, token=grant.token, old=PASSWORD, new=short)
     enrol_app(person)
     with pytest.raises(ValidationError):
-        identity.change_password(act, token=grant.token, old=PASSWORD, new="h4rb0ur")
-    grant = identity.change_password(act, token=grant.token, old=PASSWORD, new=short)
+        login.change_password(act, token=grant.token, old=PASSWORD, new="h4rb0ur")
+    grant = login.change_password(act, token=grant.token, old=PASSWORD, new=short)
     arguments = {"session_id": grant.session_id, "needed": False}
     with pytest.raises(Conflict, match="Choose a longer password"):
-        db.run(identity.remove_app, factor_change_actor(person), **arguments)
-    grant = identity.change_password(act, token=grant.token, old=short, new=PASSWORD)
-    db.run(identity.remove_app, factor_change_actor(person), **arguments)
+        db.run(mfa.remove_app, factor_change_actor(person), **arguments)
+    grant = login.change_password(act, token=grant.token, old=short, new=PASSWORD)
+    db.run(mfa.remove_app, factor_change_actor(person), **arguments)
 
 
 def test_another_users_passkey_cannot_be_renamed_or_removed(person):
     other = db.run(
-        identity.create_person,
+        create_person,
         system_actor(AT),
         email="b@b.example",
         name="B",
@@ -667,10 +665,10 @@ def test_another_users_passkey_cannot_be_renamed_or_removed(person):
     enrol_passkey(other)
     passkey_id = db.read(lambda s, _a: mfa.enrolled_factors(s, other.id), anonymous()).passkeys[0].id
     with pytest.raises(NotFound):
-        db.run(identity.rename_passkey, factor_change_actor(person), passkey_id=passkey_id, name="mine")
+        db.run(mfa.rename_passkey, factor_change_actor(person), passkey_id=passkey_id, name="mine")
     with pytest.raises(NotFound):
         db.run(
-            identity.remove_passkey,
+            mfa.remove_passkey,
             factor_change_actor(person),
             passkey_id=passkey_id,
             needed=False,
@@ -681,29 +679,29 @@ def test_another_users_passkey_cannot_be_renamed_or_removed(person):
 @pytest.mark.asvs("9.1.1", "9.2.1")
 def test_factor_setup_offer_is_bound_to_user_tamper_proof_and_expires(person, monkeypatch):
     act = make_actor(person_id=person.id)
-    offer = identity.create_factor_offer(act, recovery=True)
-    assert identity.decrypt_factor_offer(act, offer.sealed) == offer
-    assert identity.decrypt_factor_offer(make_actor(), offer.sealed) is None
-    assert identity.decrypt_factor_offer(act, offer.sealed[:-4] + "AAAA") is None
+    offer = mfa.create_factor_offer(act, recovery=True)
+    assert mfa.decrypt_factor_offer(act, offer.sealed) == offer
+    assert mfa.decrypt_factor_offer(make_actor(), offer.sealed) is None
+    assert mfa.decrypt_factor_offer(act, offer.sealed[:-4] + "AAAA") is None
     monkeypatch.setattr(mfa, "OFFER_LIFETIME", timedelta(seconds=-1))
-    assert identity.decrypt_factor_offer(act, offer.sealed) is None
+    assert mfa.decrypt_factor_offer(act, offer.sealed) is None
 
 
 def test_renewing_recovery_codes_invalidates_old_codes(person, database):
     with pytest.raises(Conflict):
-        db.run(identity.renew_recovery_codes, factor_change_actor(person))
+        db.run(mfa.renew_recovery_codes, factor_change_actor(person))
     enrol_app(person)
-    first = db.run(identity.renew_recovery_codes, factor_change_actor(person)).recovery
-    second = db.run(identity.renew_recovery_codes, factor_change_actor(person)).recovery
+    first = db.run(mfa.renew_recovery_codes, factor_change_actor(person)).recovery
+    second = db.run(mfa.renew_recovery_codes, factor_change_actor(person)).recovery
     assert not set(first) & set(second)
     assert list_factor_mails(database) == ["codes_made", "codes_made"]
-    step = identity.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
+    step = login.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
     with pytest.raises(ValidationError):
-        identity.complete_second_step(
-            anonymous(), token=step.token, answer=identity.SubmittedCredentials(code=first[0])
+        login.complete_second_step(
+            anonymous(), token=step.token, answer=verification.SubmittedCredentials(code=first[0])
         )
-    identity.complete_second_step(
-        anonymous(), token=step.token, answer=identity.SubmittedCredentials(code=second[0])
+    login.complete_second_step(
+        anonymous(), token=step.token, answer=verification.SubmittedCredentials(code=second[0])
     )
 
 
@@ -730,7 +728,7 @@ def test_wrong_password_does_not_reveal_second_factor(person):
 )
 def test_factor_emails_name_recipient_and_passkey_and_link_to_account(what, language):
     context = {"what": what, "name": "Phone", "left": 1, "reader": "水城 彩", "at": AT.isoformat()}
-    subject, text = delivery.render_email(
+    subject, text = render_email(
         "identity/factor", language, context, mailer.get_mailer(), mailer.RecipientPreferences()
     )
     assert subject

@@ -11,9 +11,11 @@ from portal.core.actor import system_actor
 from portal.core.errors import Forbidden, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
-from portal.notifications import delivery, mailer
+from portal.identity.people.service import choose_language, create_person, edit_account, get_people
+from portal.members.registry.service import set_association
+from portal.members.seats.service import add_seat
+from portal.notifications import mailer
+from portal.notifications.content.rendering import render_email
 from tests.conftest import make_actor
 from tests.identity.pages import Browser, small_app
 
@@ -24,10 +26,8 @@ ACCOUNT = {"name": "水城 彩", "language": "ja", "calendar": "", "timezone": "
 
 def make_person(language="ja"):
     act = system_actor(datetime.now(UTC))
-    person = db.run(
-        identity.create_person, act, email=EMAIL, name="水城 彩", language=language, password=PASSWORD
-    )
-    db.run(members.add_seat, act, person_id=person.id, member_id=None, roles=[Role.administrator])
+    person = db.run(create_person, act, email=EMAIL, name="水城 彩", language=language, password=PASSWORD)
+    db.run(add_seat, act, person_id=person.id, member_id=None, roles=[Role.administrator])
     return person
 
 
@@ -52,9 +52,7 @@ def page_language(html):
 
 
 def load_person(person):
-    return db.read(
-        lambda session, _act: identity.get_people(session, [person.id])[person.id], system_actor(NOW)
-    )
+    return db.read(lambda session, _act: get_people(session, [person.id])[person.id], system_actor(NOW))
 
 
 NOW = datetime.now(UTC)
@@ -62,9 +60,7 @@ NOW = datetime.now(UTC)
 
 def edit_preferences(person, **preferences):
     act = make_actor(Role.viewer, person_id=person.id)
-    return db.run(
-        identity.edit_account, act, name=person.name, language=person.language, preferences=preferences
-    )
+    return db.run(edit_account, act, name=person.name, language=person.language, preferences=preferences)
 
 
 def test_preferences_can_be_set_and_cleared(database):
@@ -92,12 +88,12 @@ def test_invalid_preference_is_rejected(database, invalid):
 
 def test_choosing_language_requires_user_and_ignores_unknown_language(database):
     with pytest.raises(Forbidden):
-        db.run(identity.choose_language, system_actor(NOW), language="ja")
+        db.run(choose_language, system_actor(NOW), language="ja")
     person = make_person()
     act = make_actor(Role.viewer, person_id=person.id)
-    db.run(identity.choose_language, act, language="en")
+    db.run(choose_language, act, language="en")
     assert load_person(person).language == "en"
-    db.run(identity.choose_language, act, language="xx")
+    db.run(choose_language, act, language="xx")
     assert load_person(person).language == "en"
 
 
@@ -190,7 +186,7 @@ def test_association_calendar_applies_unless_user_chooses_one(signed_in, person)
     act = make_actor(Role.administrator, person_id=person.id)
     names = {"en": "Fictional Content Alliance", "ja": "架空コンテンツ連合会"}
     db.run(
-        members.set_association,
+        set_association,
         act,
         names=names,
         code="FCA",
@@ -218,7 +214,7 @@ OPENED = {
 
 def render_opened_mail(person, language):
     mail = mailer.get_mailer()
-    return delivery.render_email("signoffs/opened", language, OPENED, mail, mail.reader(person.email))
+    return render_email("signoffs/opened", language, OPENED, mail, mail.reader(person.email))
 
 
 def test_email_uses_recipients_calendar_and_time_zone(browser, person):
@@ -248,11 +244,11 @@ def test_email_greets_recipient_at_most_once(browser, person):
         "letters/issued": {"reference": "FCA-2026-0001", "issue_id": "i"},
     }.items():
         values = {**OPENED, **extra}
-        _, text = delivery.render_email(template, "ja", values, mailer.get_mailer())
+        _, text = render_email(template, "ja", values, mailer.get_mailer())
         assert text.count("様") == 1, template
         assert "御中" not in text, template
         del values["reader"]  # Queued by a version without personal greetings.
-        _, text = delivery.render_email(template, "ja", values, mailer.get_mailer())
+        _, text = render_email(template, "ja", values, mailer.get_mailer())
         assert "様" not in text, template
 
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from portal.identity import service as identity
+from portal.identity.sso.providers import SsoConfig
 from tests.identity.sso.mock_provider import MockProvider, run_mock_provider
 from tests.identity.sso.world import REACH, SsoWorld
 
@@ -16,9 +16,9 @@ def server() -> Iterator[MockProvider]:
 
 
 @pytest.fixture
-def setup() -> identity.SsoConfig:
+def setup() -> SsoConfig:
     """The portal's single sign-on configuration."""
-    return identity.SsoConfig("http://localhost:8000", "k" * 40, REACH)
+    return SsoConfig("http://localhost:8000", "k" * 40, REACH)
 
 
 @pytest.fixture

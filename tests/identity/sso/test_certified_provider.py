@@ -11,8 +11,9 @@ from urllib.request import HTTPCookieProcessor, HTTPRedirectHandler, Request, bu
 import pytest
 from werkzeug.serving import make_server
 
-from portal.identity import service as identity
 from portal.identity.sso import discovery
+from portal.identity.sso.diagnostics import probe_provider
+from portal.identity.sso.providers import build_sso_config
 from tests.identity.pages import Browser, small_app
 from tests.identity.sso.mock_provider import run_mock_provider
 from tests.identity.sso.world import TOKEN, SsoWorld, count_sign_in_rows
@@ -30,7 +31,7 @@ def portal(sqlite_database, setup, tmp_path) -> Iterator[SsoWorld]:
     with run_mock_provider() as unused:
         app = small_app(tmp_path / "portal", base_url=f"http://localhost:{portal_port}")
         restore_step_up(app)
-        world = SsoWorld(unused, identity.build_sso_config(app.extensions["rensho-settings"])).fill()
+        world = SsoWorld(unused, build_sso_config(app.extensions["rensho-settings"])).fill()
     world.app, world.url = app, f"http://localhost:{portal_port}"  # type: ignore[attr-defined]
     world.update("DELETE FROM oidc_identity")
     world.provider = world.add_provider(world.member, issuer, client_id=CLIENT, secret=SECRET)
@@ -109,9 +110,7 @@ def test_connection_test_passes_for_certified_provider(portal: SsoWorld) -> None
 
     from portal.core.actor import system_actor
 
-    result = identity.probe_provider(
-        system_actor(datetime.now(UTC)), provider_id=portal.provider, setup=portal.setup
-    )
+    result = probe_provider(system_actor(datetime.now(UTC)), provider_id=portal.provider, setup=portal.setup)
     assert result.problems == ()
     assert result.keys >= 1
     assert result.metadata is not None

@@ -11,9 +11,10 @@ from typing import Any
 import pytest
 
 from portal.core.errors import Conflict, NotFound, PortalError, StepUpRequiredError
-from portal.identity import service as identity
+from portal.identity import sessions
 from portal.identity.sso import discovery
 from portal.identity.sso.errors import REASONS, OidcError
+from portal.identity.sso.login import start_sso_link
 from portal.members.invitations.answers import SsoRegistryAdapter
 from tests.identity.sso.mock_provider import (
     CLIENT,
@@ -365,7 +366,7 @@ def test_valid_provider_response_signs_user_in(world: SsoWorld) -> None:
 def load_session(token: str):
     from portal import db
 
-    return db.read(lambda session, act: identity.load_session(session, token, act.at), make_anonymous_actor())
+    return db.read(lambda session, act: sessions.load_session(session, token, act.at), make_anonymous_actor())
 
 
 @pytest.mark.variation
@@ -706,7 +707,7 @@ def test_sso_session_cannot_switch_to_seat_at_another_member(world: SsoWorld) ->
     """Otherwise a provider's operator could act for another company through users with seats at both."""
     from portal import db
     from portal.core.errors import Forbidden
-    from portal.members import service as members
+    from portal.members.seats.service import choose_seat
     from tests.application.rows import insert
 
     db.run(
@@ -719,7 +720,7 @@ def test_sso_session_cannot_switch_to_seat_at_another_member(world: SsoWorld) ->
     assert grant is not None
     act = make_anonymous_actor(person_id=world.mina)
     with pytest.raises(Forbidden):
-        db.run(members.choose_seat, act, session_id=grant.session_id, seat_id="5" * 32)
+        db.run(choose_seat, act, session_id=grant.session_id, seat_id="5" * 32)
     assert load_session(grant.token).seat_id != "5" * 32
 
 
@@ -793,7 +794,7 @@ def test_linking_requires_fresh_step_up_for_that_provider(world: SsoWorld) -> No
     ):
         act = replace(world.signed_in(world.aya), proof=proof)
         with pytest.raises(StepUpRequiredError):
-            identity.start_sso_link(
+            start_sso_link(
                 act,
                 provider_id=world.provider,
                 browser=BROWSER,

@@ -8,8 +8,9 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import ValidationError
-from portal.identity import service as identity
 from portal.identity.sso import discovery, presets
+from portal.identity.sso.diagnostics import ProviderTestResult, probe_provider
+from portal.identity.sso.providers import disable_provider
 from tests.identity.pages import Browser
 from tests.identity.sso.mock_provider import ProviderFaults
 from tests.identity.sso.test_step_up import age_sessions, assert_rejected, reauthenticate, signed_in
@@ -40,9 +41,9 @@ def accept(world: SsoWorld, vendor: Vendor):
     return world.sign_in(invitation=world.invite(vendor.email))
 
 
-def probe(world: SsoWorld) -> identity.ProviderTestResult:
+def probe(world: SsoWorld) -> ProviderTestResult:
     actor = system_actor(datetime.now(UTC))
-    return identity.probe_provider(actor, provider_id=world.provider, setup=world.setup)
+    return probe_provider(actor, provider_id=world.provider, setup=world.setup)
 
 
 def list_problems(world: SsoWorld) -> str:
@@ -201,7 +202,7 @@ def test_connection_test_reports_missing_claims_bad_endpoint_and_disabled_provid
         assert problem in list_problems(sqlite_world)
     sqlite_world.server.faults = ProviderFaults(status={"/token": 302})
     assert "token endpoint" in list_problems(sqlite_world)
-    db.run(identity.disable_provider, system_actor(datetime.now(UTC)), provider_id=sqlite_world.provider)
+    db.run(disable_provider, system_actor(datetime.now(UTC)), provider_id=sqlite_world.provider)
     assert "disabled" in list_problems(sqlite_world)
 
 

@@ -14,11 +14,12 @@ from portal.core.actor import Factor, FactorKind
 from portal.core.errors import NotFound
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.identity import service as identity
 from portal.identity.mfa.service import store_recovery_codes
 from portal.identity.mfa.totp import new_recovery_codes
 from portal.identity.models import Passkey, SignInSession
+from portal.identity.sessions import load_session
 from portal.identity.sso.errors import OidcError
+from portal.identity.sso.login import AuthorizationResponse, complete_sso_flow, start_sso_reauthentication
 from portal.members.invitations.answers import SsoRegistryAdapter
 from tests.identity.pages import Browser
 from tests.identity.sso.mock_provider import ProviderFaults
@@ -35,7 +36,7 @@ def signed_in(world: SsoWorld, person_id: str = "", *, minutes: int = 0):
     assert result.entered is not None
     at = datetime.now(UTC) - timedelta(minutes=minutes)
     view = db.read(
-        lambda session, act: identity.load_session(session, result.entered.token, act.at),
+        lambda session, act: load_session(session, result.entered.token, act.at),
         make_anonymous_actor(),
     )
     factors = tuple(replace(factor, at=at) for factor in view.factors)
@@ -49,16 +50,16 @@ def signed_in(world: SsoWorld, person_id: str = "", *, minutes: int = 0):
 
 
 def start_reauthentication(world: SsoWorld, act, provider: str = "") -> str:
-    return identity.start_sso_reauthentication(
+    return start_sso_reauthentication(
         act, provider_id=provider or world.provider, browser=BROWSER, setup=world.setup
     )
 
 
 def finish_reauthentication(world: SsoWorld, act, token: str, response):
-    return identity.complete_sso_flow(
+    return complete_sso_flow(
         act,
         provider_id=world.provider,
-        response=identity.AuthorizationResponse(**response),
+        response=AuthorizationResponse(**response),
         browser=BROWSER,
         setup=world.setup,
         registry=SsoRegistryAdapter(),
@@ -89,7 +90,7 @@ def test_sso_reauthentication_forces_login_and_rotates_session_token(world) -> N
     assert result.entered.token != token
     old, new = (
         db.read(
-            lambda session, act, value=value: identity.load_session(session, value, act.at),
+            lambda session, act, value=value: load_session(session, value, act.at),
             make_anonymous_actor(),
         )
         for value in (token, result.entered.token)

@@ -8,11 +8,14 @@ from html import unescape
 import pytest
 import sqlalchemy as sa
 
-from portal import config, db
+from portal import db
+from portal.config.environment import from_environment
 from portal.core.actor import StepUpProof, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
+from portal.identity.sso.linked_accounts import unlink_account
+from portal.identity.sso.providers import build_sso_config, disable_provider
 from tests.application.rows import insert
 from tests.identity.pages import Browser
 from tests.identity.sso.mock_provider import ProviderFaults
@@ -289,7 +292,7 @@ def test_only_sign_in_method_cannot_be_unlinked(world) -> None:
     from portal.core.errors import Conflict
 
     with pytest.raises(Conflict):
-        db.run(identity.unlink_account, act, link_id=link_id)
+        db.run(unlink_account, act, link_id=link_id)
     assert count_sign_in_rows()["oidc_identity"] == 1
 
 
@@ -359,7 +362,7 @@ def test_non_administrator_staff_have_at_most_read_access_to_providers(
     world, role, view_status, manage_status
 ) -> None:
     def create_staff(session, act):
-        person = identity.create_person(session, act, email="r@association.example", name="R", language="en")
+        person = create_person(session, act, email="r@association.example", name="R", language="en")
         return person.id, insert(
             session, "seat", id=new_id(), person_id=person.id, member_id=None, roles=[role]
         )["id"]
@@ -447,7 +450,7 @@ def test_http_issuer_is_rejected_outside_local_development(world) -> None:
 
 def test_sso_egress_policy_follows_base_url_and_private_providers_setting(tmp_path) -> None:
     def policy(**env: str):
-        return identity.build_sso_config(config.from_environment({"RENSHO_DATA": str(tmp_path), **env})).reach
+        return build_sso_config(from_environment({"RENSHO_DATA": str(tmp_path), **env})).reach
 
     assert (policy().loopback, policy().private) == (True, False)
     production = {"RENSHO_BASE_URL": "https://portal.association.example"}
@@ -479,4 +482,4 @@ def test_disabling_provider_requires_step_up_for_that_provider(world) -> None:
             proof=StepUpProof(Permission.provider_manage, binding, now),
         )
         with pytest.raises(StepUpRequiredError):
-            db.run(identity.disable_provider, act, provider_id=world.provider)
+            db.run(disable_provider, act, provider_id=world.provider)

@@ -11,8 +11,15 @@ from portal import db
 from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.identity.sso import discovery
+from portal.identity.people.service import create_person
+from portal.identity.sso import discovery, providers
+from portal.identity.sso.login import (
+    AuthorizationResponse,
+    complete_sso_flow,
+    start_sso_link,
+    start_sso_sign_in,
+)
+from portal.identity.sso.providers import SsoConfig
 from portal.lib.http_client import EgressPolicy
 from portal.members.invitations.answers import SsoRegistryAdapter
 from tests.application.rows import insert
@@ -47,7 +54,7 @@ class SsoWorld:
     """The portal's state, with one provider for Mizuki. ``mina`` is linked to it and ``aya`` is not."""
 
     server: MockProvider
-    setup: identity.SsoConfig
+    setup: SsoConfig
     member: str = ""
     other: str = ""
     mina: str = ""
@@ -78,9 +85,7 @@ class SsoWorld:
     @staticmethod
     def person(session, act, email: str, *members: str | None) -> str:
         """Create a user with a viewer's seat at each of *members*, and return the user's ID."""
-        created = identity.create_person(
-            session, act, email=email, name=email.partition("@")[0], language="en"
-        )
+        created = create_person(session, act, email=email, name=email.partition("@")[0], language="en")
         for member in members:
             insert(session, "seat", id=new_id(), person_id=created.id, member_id=member, roles=["viewer"])
         return created.id
@@ -99,7 +104,7 @@ class SsoWorld:
             "max_age": timedelta(hours=12),
         }
         return db.run(
-            identity.add_provider, admin, member_id=member, setup=self.setup, **{**defaults, **changes}
+            providers.add_provider, admin, member_id=member, setup=self.setup, **{**defaults, **changes}
         ).id
 
     def _link(self, session, act, *, person_id: str, subject: str = SUBJECT) -> None:
@@ -146,7 +151,7 @@ class SsoWorld:
         self, *, provider: str = "", browser: str = BROWSER, act: Actor | None = None, **more: Any
     ) -> str:
         """Start a sign-in and return the provider's authorization URL."""
-        return identity.start_sso_sign_in(
+        return start_sso_sign_in(
             act or make_anonymous_actor(),
             provider_id=provider or self.provider,
             browser=browser,
@@ -163,10 +168,10 @@ class SsoWorld:
         act: Actor | None = None,
     ):
         """Complete the flow with the callback parameters in *response*."""
-        return identity.complete_sso_flow(
+        return complete_sso_flow(
             act or make_anonymous_actor(),
             provider_id=provider or self.provider,
-            response=identity.AuthorizationResponse(**response),
+            response=AuthorizationResponse(**response),
             browser=browser,
             setup=self.setup,
             registry=SsoRegistryAdapter(),
@@ -191,7 +196,7 @@ class SsoWorld:
         """Link a company account to a signed-in user."""
         act = self.signed_in(person_id)
         provider = more.pop("provider", self.provider)
-        auth_url = identity.start_sso_link(
+        auth_url = start_sso_link(
             act, provider_id=provider, browser=BROWSER, setup=self.setup, registry=SsoRegistryAdapter()
         )
         return self.back(self.server.authorize(auth_url), act=more.pop("act", act), provider=provider)

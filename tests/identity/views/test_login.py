@@ -8,9 +8,9 @@ from sqlalchemy import select, update
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.identity import service as identity
 from portal.identity.models import SignInSession
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.seats.service import add_seat
 from tests.identity.pages import Browser, small_app
 
 PASSWORD = "four ginkgo leaves on my desk"
@@ -21,7 +21,7 @@ NEW_PASSWORD = "seven crows above the harbour"
 def app(database, tmp_path):
     act = system_actor(datetime.now(UTC))
     person = db.run(
-        identity.create_person,
+        create_person,
         act,
         email="aya@mizuki.example",
         name="水城 彩",
@@ -29,7 +29,7 @@ def app(database, tmp_path):
         password=PASSWORD,
     )
     db.run(
-        members.add_seat,
+        add_seat,
         act,
         person_id=person.id,
         member_id=None,

@@ -8,11 +8,12 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.actor import system_actor
 from portal.core.errors import Forbidden
-from portal.identity import service as identity
+from portal.identity.login import service as login
 from portal.identity.people import passwords
+from portal.identity.people.service import create_person
 
 NOW = datetime(2026, 11, 20, 9, tzinfo=UTC)
 PASSWORD = " Four Ginkgo leaves on my desk, and a fifth one under the lamp by the window "
@@ -22,7 +23,7 @@ EMAIL = "aya@mizuki.example"
 @pytest.fixture
 def person(database):
     return db.run(
-        identity.create_person,
+        create_person,
         system_actor(NOW - timedelta(days=3_650)),
         email=EMAIL,
         name="水城 彩",
@@ -33,7 +34,7 @@ def person(database):
 
 def sign_in(password, at=NOW):
     act = replace(system_actor(at), roles=frozenset(), address="192.0.2.7")
-    return identity.sign_in(act, email=EMAIL, password=password)
+    return login.sign_in(act, email=EMAIL, password=password)
 
 
 @pytest.mark.asvs("6.2.10")

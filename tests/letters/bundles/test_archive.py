@@ -25,7 +25,8 @@ from portal.notifications import delivery, mailer
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.receipts.verification import verify_logged
 from portal.tasks import service as tasks
-from portal.tasks.service import TaskState
+from portal.tasks.dto import TaskView
+from portal.tasks.models import TaskState
 from tests.conftest import make_actor
 from tests.letters.world import open_test_installation
 
@@ -113,7 +114,7 @@ def reserved(database, make_scenario, installation):
     return scenario, issue
 
 
-def get_seal_task(issue) -> tasks.TaskView:
+def get_seal_task(issue) -> TaskView:
     task = db.read(
         lambda s, _a: tasks.find_task_by_key(s, issuance.get_seal_job_key(issue.id)), make_actor(Role.auditor)
     )

@@ -14,10 +14,10 @@ from portal import db
 from portal.core.errors import Forbidden
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.members import service as members
 from portal.members.people.replacement import AccountChoice
+from portal.members.seats.service import end_seat, list_active_seats
 from portal.people import changes
-from portal.signoffs import service as signoffs
+from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests import service as requests
 from tests.conftest import make_actor
@@ -49,7 +49,7 @@ class AccountsMachine(PeopleMachine):
         self.last_replacement_id = ""
 
     def list_seats(self, name: str):
-        return db.fetch(members.list_active_seats, self.ids[name])
+        return db.fetch(list_active_seats, self.ids[name])
 
     # --- Operations ---
 
@@ -94,7 +94,7 @@ class AccountsMachine(PeopleMachine):
         )
         shown = DisplayedDigests(view.revision_digest, None, view.consent_digest, view.frame_digest)
         answer = {"decision": "approve", "consents": CONSENTS, "shown": shown, "key": new_id()}
-        return db.run(signoffs.submit_signoff, actor, round_id=view.id, **answer)
+        return db.run(submit_signoff, actor, round_id=view.id, **answer)
 
     def approve(self, place: Place) -> None:
         self.enrol(place)
@@ -109,7 +109,7 @@ class AccountsMachine(PeopleMachine):
         for name, company in self.model.companies.items():
             for seat in self.list_seats(name):
                 if Role.viewer in seat.roles:
-                    self.require(members.end_seat, self.staff, seat_id=seat.id)
+                    self.require(end_seat, self.staff, seat_id=seat.id)
                     company.remove_account(seat.email)
             for token in company.invitations:
                 if self.toss() and self.can_accept(token, company.contact):

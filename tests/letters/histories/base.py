@@ -22,7 +22,10 @@ from portal.letters.issuance import cancellation
 from portal.letters.issuance import service as issuance
 from portal.letters.preflight import service as preflight
 from portal.signoffs import service as signoffs
+from portal.signoffs.countersigning.service import countersign_letter
+from portal.signoffs.rounds.closing import abandon_letter
 from portal.signoffs.signed_works.entries import list_entries
+from portal.signoffs.tally import current_signoffs
 from tests.letters.histories import oracle
 from tests.letters.histories.world import COMPANIES, JOINED, World
 from tests.lib.pdf.poppler import extract_pdf_text
@@ -143,7 +146,7 @@ class CheckedCampaign(History):
             expected = approval.naming, len(approval.titles) * is_listed
             assert shown[self.signatories[who].member_id] == expected, f"not shown: {approval}"
         return run(
-            signoffs.countersign_letter,
+            countersign_letter,
             self.world.officer,
             round_id=view.id,
             revision_digest=view.revision_digest,
@@ -173,7 +176,7 @@ class CheckedCampaign(History):
 
     def check_answers(self) -> None:
         """Check that every decline counts, and no approval that a correction has ended."""
-        counted = db.fetch(signoffs.current_signoffs, self.vote.id, self.now)
+        counted = db.fetch(current_signoffs, self.vote.id, self.now)
         for choice, expected in (("decline", self.vote.declines), ("approve", self.vote.approvals)):
             found = {key for key, answer in counted.items() if answer.vote_choice == choice}
             assert found == {self.signatories[who].member_id for who in expected}, choice
@@ -185,7 +188,7 @@ class CheckedCampaign(History):
                 cancellation.cancel_issue, self.staff, issue_id=self.get_issue().id, reason="A fault."
             )
         if stage in {"draft", "open", "carried", "countersigned", "reserved"}:
-            self.require(signoffs.abandon_letter, self.staff, letter_id=self.letter_id)
+            self.require(abandon_letter, self.staff, letter_id=self.letter_id)
 
     def check_sealing(self, stage: str) -> None:
         """Seal the letter if it has a number or passes preflight, and check what it would print."""

@@ -18,6 +18,7 @@ from hypothesis.stateful import initialize, precondition, rule
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation, invite_members
 from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.drafting import working_copy
@@ -28,20 +29,29 @@ from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.issuance import cancellation
 from portal.letters.issuance import service as issuance
-from portal.members import service as members
+from portal.members.seats.authority import EvidenceUpload
 from portal.people import member_merge
 from portal.sending import late_answers
-from portal.signoffs import service as signoffs
 from portal.signoffs.answers import later_naming, participation
+from portal.signoffs.answers.service import submit_signoff, withdraw_signoff
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.corrections.objections import object_to_amendments
+from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import DisplayedDigests
+from portal.signoffs.rounds.closing import abandon_letter, cancel_round, close_due_rounds, close_round
+from portal.signoffs.rounds.extension import extend_round
+from portal.signoffs.rounds.opening import add_to_roll, open_round
+from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.reminders import send_manual_reminder_batch
 from portal.signoffs.rounds.reopening import reopen_round
+from portal.signoffs.tally import list_signoff_history
 from portal.signoffs.voiding import service as voiding
-from portal.works import service as works
+from portal.works.lists.service import replace_rows
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.review import accept_submission, return_submission
+from portal.works.submissions.service import submit_list
 from tests.letters import list_checks
 from tests.letters.histories import colleagues, oracle
 from tests.letters.histories.base import CheckedCampaign
@@ -224,7 +234,7 @@ class LetterMachine(CheckedCampaign):
     def open_vote(self) -> bool:
         deadline = self.now + timedelta(days=14)
         round_ = self.attempt(
-            signoffs.open_round,
+            open_round,
             self.staff,
             letter_id=self.letter_id,
             rule=RULE,
@@ -237,7 +247,7 @@ class LetterMachine(CheckedCampaign):
         return bool(round_)
 
     def follow_round(self, round_id: str) -> None:
-        ids = {line.member_id for line in db.fetch(signoffs.get_roll, round_id)}
+        ids = {line.member_id for line in db.fetch(get_roll, round_id)}
         self.vote = oracle.Vote(
             round_id, {who for who, user in self.signatories.items() if user.member_id in ids}
         )
@@ -251,12 +261,12 @@ class LetterMachine(CheckedCampaign):
         to_ask = not_approved[: max(0, self.wanted - len(self.vote.approvals))]
         if not [who for who in to_ask if self.answer(who, "approve", self.usual[who])]:
             self.vote.fix_removals()
-            self.attempt(signoffs.close_round, self.staff, round_id=self.vote.id) or self.start_over()
+            self.attempt(close_round, self.staff, round_id=self.vote.id) or self.start_over()
 
     def start_over(self) -> None:
         """Abandon the letter and undo whatever may have blocked it. A new vote must then open."""
         self.counts["new starts"] += 1
-        self.require(signoffs.abandon_letter, self.staff, letter_id=self.letter_id)
+        self.require(abandon_letter, self.staff, letter_id=self.letter_id)
         while self.exhibit_ids:
             self.require(evidence.remove_exhibit, self.staff, exhibit_id=self.exhibit_ids.pop())
         self.set_address(1)
@@ -276,7 +286,7 @@ class LetterMachine(CheckedCampaign):
 
     def get_submission(self, who: int):
         scope = self.get_scope(who).values()
-        return db.read(lambda session, _: works.get_latest_submission(session, *scope), self.staff)
+        return db.read(lambda session, _: get_latest_submission(session, *scope), self.staff)
 
     @precondition(lambda self: len(self.signatories) < len(COMPANIES))
     @step(to_roll=st.booleans())
@@ -285,16 +295,16 @@ class LetterMachine(CheckedCampaign):
         who = len(self.signatories)
         self.signatories[who] = signatory = db.run(register_company, self.staff, COMPANIES[who])
         self.require(
-            campaigns.invite_members,
+            invite_members,
             self.staff,
             campaign_id=self.world.campaign_id,
             member_ids=[signatory.member_id],
         )
-        self.require(campaigns.answer_invitation, signatory, join=True, **self.get_scope(who))
+        self.require(answer_invitation, signatory, join=True, **self.get_scope(who))
         self.submit_titles(who, set(COMPANIES[who].titles[:2]))
         if to_roll and self.stage == "open":
             scope = {"round_id": self.vote.id, "member_id": signatory.member_id}
-            if self.attempt(signoffs.add_to_roll, self.staff, **scope):
+            if self.attempt(add_to_roll, self.staff, **scope):
                 self.vote.roll.add(who)
 
     @precondition(lambda self: len(self.merged) < 2)
@@ -324,7 +334,7 @@ class LetterMachine(CheckedCampaign):
         if other is not None:
             titles.add(COMPANIES[other].titles[0])
         self.attempt(
-            works.return_submission,
+            return_submission,
             self.staff,
             submission_id=self.get_submission(who).id,
             reason="Check it.",
@@ -332,9 +342,7 @@ class LetterMachine(CheckedCampaign):
         )
         self.try_signed_list()
         if self.submit_titles(who, titles) and accept:
-            self.attempt(
-                works.accept_submission, self.staff, submission_id=self.get_submission(who).id, **scope
-            )
+            self.attempt(accept_submission, self.staff, submission_id=self.get_submission(who).id, **scope)
 
     @precondition(lambda self: self.vote and self.vote.approvals)
     @step(*UNSEALED, which=WHO, kept=st.integers(0, 1))
@@ -347,9 +355,9 @@ class LetterMachine(CheckedCampaign):
 
     def submit_titles(self, who: int, titles: set[str]) -> bool:
         signatory, scope = self.signatories[who], self.get_scope(who)
-        if not self.attempt(works.replace_rows, signatory, rows=build_rows(sorted(titles)), **scope):
+        if not self.attempt(replace_rows, signatory, rows=build_rows(sorted(titles)), **scope):
             return False
-        if not self.attempt(works.submit_list, signatory, consent="public", **scope):
+        if not self.attempt(submit_list, signatory, consent="public", **scope):
             return False
         self.lists[who] = titles
         if self.stage in UNSEALED and who in self.vote.approvals:
@@ -381,9 +389,9 @@ class LetterMachine(CheckedCampaign):
     def edit_as(self, actor, who: int, titles: set[str]) -> bool:
         scope = self.get_scope(who)
         self.attempt(participation.reopen_own_list, actor, letter_id=actor.grant.letter_id)
-        accepted = self.attempt(works.replace_rows, actor, rows=build_rows(sorted(titles)), **scope)
+        accepted = self.attempt(replace_rows, actor, rows=build_rows(sorted(titles)), **scope)
         if accepted:
-            self.require(works.submit_list, actor, consent="public", **scope)
+            self.require(submit_list, actor, consent="public", **scope)
             self.lists[who] = titles
         self.counts[f"colleague's edit {'accepted' if accepted else 'rejected'}, {self.stage}"] += 1
         return bool(accepted)
@@ -423,7 +431,7 @@ class LetterMachine(CheckedCampaign):
     def write(self, mention: str) -> None:
         """Mention a company or a work in a new letter, or in a new revision after cancelling the vote."""
         if self.stage == "open":
-            self.require(signoffs.cancel_round, self.staff, round_id=self.vote.id, reason="A new fact.")
+            self.require(cancel_round, self.staff, round_id=self.vote.id, reason="A new fact.")
         if self.stage in {"open", "draft"} and not self.is_supplement:
             self.publish_text(mention)
         elif not self.is_supplement or self.stage in {"published", "withdrawn"}:
@@ -502,7 +510,7 @@ class LetterMachine(CheckedCampaign):
             accepted = self.record_call(self.attempt, who, **contents)
         else:
             form = {"round_id": self.vote.id, "shown": self.get_shown(who), "key": new_id()}
-            accepted = self.attempt(signoffs.submit_signoff, self.signatories[who], **form, **contents)
+            accepted = self.attempt(submit_signoff, self.signatories[who], **form, **contents)
         if accepted:
             self.vote.approvals.pop(who, None)
             (self.vote.declines.add if decision == "decline" else self.vote.declines.discard)(who)
@@ -524,7 +532,7 @@ class LetterMachine(CheckedCampaign):
             member_id=self.signatories[who].member_id,
             heard=OfflineAnswerSource("Ito Hana", "Head of Legal", Channel.telephone, self.now),
             shown=self.get_shown(who),
-            uploads=[members.EvidenceUpload("note.txt", b"They rang.")],
+            uploads=[EvidenceUpload("note.txt", b"They rang.")],
             files=self.installation.files,
             key=new_id(),
             **contents,
@@ -551,10 +559,10 @@ class LetterMachine(CheckedCampaign):
         who = self.get_approver(which)
         signatory, round_id = self.signatories[who], self.vote.id
         if how == "withdraw":
-            self.require(signoffs.withdraw_signoff, signatory, round_id=round_id, key=new_id())
+            self.require(withdraw_signoff, signatory, round_id=round_id, key=new_id())
         elif how == "void":
             history = db.read(
-                lambda session, _: signoffs.list_signoff_history(session, round_id, signatory.member_id),
+                lambda session, _: list_signoff_history(session, round_id, signatory.member_id),
                 self.staff,
             )
             self.require(
@@ -634,7 +642,7 @@ class LetterMachine(CheckedCampaign):
     def hurry_companies(self) -> None:
         scope, shown = {"round_id": self.vote.id}, self.get_round().deadline
         terms = {"shown": shown, "deadline": shown - timedelta(days=1), "reason": "A hearing."}
-        self.attempt(signoffs.extend_round, self.staff, flexible=True, **terms, **scope)
+        self.attempt(extend_round, self.staff, flexible=True, **terms, **scope)
         self.attempt(send_manual_reminder_batch, self.staff, message="We need it sooner.", **scope)
 
     def await_objections(self, window: timedelta) -> None:
@@ -648,7 +656,7 @@ class LetterMachine(CheckedCampaign):
     @step("open")
     def pass_deadline(self) -> None:
         self.now = self.get_round().deadline
-        signoffs.close_due_rounds(system_actor(self.now))
+        close_due_rounds(system_actor(self.now))
         self.vote.fix_removals()
 
     @precondition(lambda self: not self.is_supplement)
@@ -668,9 +676,7 @@ class LetterMachine(CheckedCampaign):
 
     @step("carried")
     def send_back(self) -> None:
-        self.require(
-            signoffs.return_letter_to_drafting, self.world.officer, round_id=self.vote.id, reason="Not yet."
-        )
+        self.require(return_letter_to_drafting, self.world.officer, round_id=self.vote.id, reason="Not yet.")
 
     # --- After the number ---
 
@@ -713,14 +719,12 @@ class LetterMachine(CheckedCampaign):
                 decision="approve",
                 consents={"text": True, "mandate": True, **stated},
                 shown=shown,
-                uploads=[members.EvidenceUpload("note.txt", b"They rang.")],
+                uploads=[EvidenceUpload("note.txt", b"They rang.")],
                 files=self.installation.files,
                 key=new_id(),
             )
 
-        for answer in db.fetch(signoffs.list_signoff_history, issued.id, self.signatories[who].member_id)[
-            -1:
-        ]:
+        for answer in db.fetch(list_signoff_history, issued.id, self.signatories[who].member_id)[-1:]:
             assert answer.voided or not record(answer.at - timedelta(seconds=1)), "an older approval won"
         assert not record(AT), "approved before it was sent"
         if entry := record(self.now - timedelta(seconds=30)):
@@ -746,7 +750,7 @@ class LetterMachine(CheckedCampaign):
         who = self.get_survivor(sorted(vote.approvals)[which % len(vote.approvals)])
         signers = {old for old in vote.approvals if self.get_survivor(old) == who} - vote.withdrawn
         run = self.require if signers else self.attempt
-        run(signoffs.withdraw_signoff, self.signatories[who], round_id=vote.id, key=new_id())
+        run(withdraw_signoff, self.signatories[who], round_id=vote.id, key=new_id())
         vote.withdrawn |= signers
 
     def get_survivor(self, who: int) -> int:

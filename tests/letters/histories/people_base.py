@@ -13,12 +13,13 @@ from portal import db
 from portal.core.actor import get_code_request_id, system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.permissions import Permission
-from portal.identity import service as identity
+from portal.identity.sessions import load_session
 from portal.letters.issuance import download_links
 from portal.members.invitations.answers import lock_open_invitation_by_token
 from portal.notifications import mailer
 from portal.notifications.models import Message
 from portal.signoffs import service as signoffs
+from portal.signoffs.dto import RoundView
 from portal.signoffs.requests import codes, grants, links, mailbox
 from tests.conftest import make_actor
 from tests.letters.histories.base import History
@@ -48,7 +49,7 @@ class CheckedPeople(History):
         self.ids = self.world.members
         self.names = {member_id: name for name, member_id in self.ids.items()}
         self.model = PeopleModel(self.ids)
-        self.rounds: list[signoffs.RoundView] = []
+        self.rounds: list[RoundView] = []
         self.credentials: list[Credential] = []
         self.invitations: list[tuple[str, str]] = []
         """The company and token of each invitation."""
@@ -146,7 +147,7 @@ class CheckedPeople(History):
         """Return an actor for each role that a session can take."""
 
         def read(session, act):
-            user = identity.load_session(session, token, act.at, touch=False)
+            user = load_session(session, token, act.at, touch=False)
             if token in self.mailbox_sessions.values():
                 return user, mailbox.find_roles(session, act, user)
             request_id = get_code_request_id(user.factors)

@@ -25,21 +25,27 @@ from portal.drafting.service import load_letter
 from portal.jobs.models import Job
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
-from portal.members import service as members
 from portal.members.invitations.contacts import invite_contacts
 from portal.members.people import service as people
 from portal.members.people.access import ACCESS_ENDED_JOB
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.registry import importer
+from portal.members.registry.service import edit_member, load_member
+from portal.members.registry.validation import MemberRow
 from portal.people import changes, member_merge
 from portal.people.listing import list_people
 from portal.sending import service as sending
 from portal.sending.copies import copy_with_settings
+from portal.sending.drafts import create_letter, save_signers
 from portal.sending.signers import Signer
-from portal.signoffs import service as signoffs
+from portal.signoffs.answers.service import submit_signoff
+from portal.signoffs.countersigning.service import countersign_letter
+from portal.signoffs.dto import RoundView
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests import endings
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.grants import declare_authority
+from portal.signoffs.rounds.closing import close_round
 from tests.letters.histories.people_model import SIGNER, Draft, Place
 from tests.letters.histories.people_signers import CheckedSigners, to_person
 from tests.support.member_import import import_members
@@ -154,11 +160,11 @@ class PeopleMachine(CheckedSigners):
         company.colleagues.add(person.email)
 
     def edit_contact(self, name: str, address: str) -> None:
-        member = db.fetch(members.load_member, self.ids[name])
-        row = members.MemberRow.from_view(member)
+        member = db.fetch(load_member, self.ids[name])
+        row = MemberRow.from_view(member)
         row = replace(row, contact_email=address, contact_name=to_person(address).name)
         print("new contact:", address)
-        self.require(members.edit_member, self.staff, member_id=member.id, row=row, shown=member.digest)
+        self.require(edit_member, self.staff, member_id=member.id, row=row, shown=member.digest)
         self.model.set_contact(name, address)
 
     def change_on_page(self, use_case, name: str, address: str, passes: bool, successor=None, **kw) -> None:
@@ -282,10 +288,10 @@ class PeopleMachine(CheckedSigners):
     def save_rows(self, letter_id: str, rows: dict[str, Signer], case: int | None = None) -> None:
         addresses = {name: row.email for name, row in rows.items()}
         print("listed:", addresses)
-        self.require(sending.save_signers, self.staff, letter_id=letter_id, signers=list(rows.values()))
+        self.require(save_signers, self.staff, letter_id=letter_id, signers=list(rows.values()))
         self.model.save_draft(letter_id, addresses, case)
 
-    def send_rows(self, letter_id: str, names, case: int, copies: bool, **kw) -> signoffs.RoundView:
+    def send_rows(self, letter_id: str, names, case: int, copies: bool, **kw) -> RoundView:
         rows = self.fill_rows(self.list_rows(letter_id), names)
         print("sent to:", {name: row.email for name, row in rows.items()})
         kw |= {"signers": list(rows.values()), "copy_colleagues": copies, **self.get_terms()}
@@ -307,7 +313,7 @@ class PeopleMachine(CheckedSigners):
     def create_draft(self) -> str:
         """List two companies on a new letter, each with its signer or with someone for this letter."""
         imported = import_text(LETTER, markdown=True)
-        letter = self.require(sending.create_letter, self.staff, imported=imported, **NEW_CASE)
+        letter = self.require(create_letter, self.staff, imported=imported, **NEW_CASE)
         names = self.random.sample(sorted(self.model.companies), 2)
         self.save_rows(letter.id, self.fill_rows(self.list_suggestions(), names, retypes=0.35))
         return letter.id
@@ -365,9 +371,9 @@ class PeopleMachine(CheckedSigners):
     def approve(self, place: Place) -> None:
         actor, view = self.get_actor(place), self.rounds[place.case]
         shown = DisplayedDigests(view.revision_digest, None, view.consent_digest, view.frame_digest)
-        self.require(requests.declare_authority, actor, round_id=view.id, title="Director")
+        self.require(declare_authority, actor, round_id=view.id, title="Director")
         answer = {"decision": "approve", "consents": CONSENTS, "shown": shown, "key": new_id()}
-        self.require(signoffs.submit_signoff, actor, round_id=view.id, **answer)
+        self.require(submit_signoff, actor, round_id=view.id, **answer)
         self.signed.add((place.company, place.case))
 
     def issue(self, case: int) -> bool:
@@ -381,9 +387,9 @@ class PeopleMachine(CheckedSigners):
             return False
         view, house = self.rounds[case], self.installation
         if self.is_open(case):
-            self.require(signoffs.close_round, self.staff, round_id=view.id)
+            self.require(close_round, self.staff, round_id=view.id)
         digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
-        self.require(signoffs.countersign_letter, self.staff, round_id=view.id, **digests)
+        self.require(countersign_letter, self.staff, round_id=view.id, **digests)
         self.require(
             issuance.reserve_issue, self.staff, letter_id=view.letter_id, house=house, accept_empty_annex=True
         )

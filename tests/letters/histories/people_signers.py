@@ -19,6 +19,7 @@ from portal.members.people.colleagues import CompanyPerson
 from portal.notifications.models import Message
 from portal.people.listing import list_people
 from portal.sending import service as sending
+from portal.sending.drafts import list_signers, suggest_signers
 from portal.sending.signers import Signer
 from tests.application.small_app import client_of
 from tests.letters.histories.machine import RULE
@@ -49,12 +50,12 @@ class CheckedSigners(CheckedPeople):
 
     def list_rows(self, letter_id: str) -> dict[str, Signer]:
         """Return the rows of a letter's Signers page, except those of merged entries."""
-        rows = db.read(sending.list_signers, self.staff, letter_id=letter_id)
+        rows = db.read(list_signers, self.staff, letter_id=letter_id)
         named = {self.names[row.member_id]: row for row in rows}
         return {name: row for name, row in named.items() if name in self.model.companies}
 
     def list_suggestions(self) -> dict[str, Signer]:
-        return {self.names[row.member_id]: row for row in db.read(sending.suggest_signers, self.staff)}
+        return {self.names[row.member_id]: row for row in db.read(suggest_signers, self.staff)}
 
     def get_terms(self) -> dict:
         """Return the arguments with which the Review page sends a letter."""

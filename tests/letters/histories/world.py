@@ -8,12 +8,17 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation, invite_members
 from portal.core.actor import Actor, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
-from portal.works import service as works
+from portal.identity.people.service import create_person
+from portal.members.registry.service import create_member
+from portal.members.registry.validation import MemberRow
+from portal.members.seats.service import add_seat
+from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.lists.service import replace_rows
+from portal.works.submissions.service import submit_list
 from tests.conftest import make_actor
 from tests.signoffs.scenario import AT, STAFF, build_scenario
 from tests.support.db_snapshots import fill_or_restore
@@ -71,34 +76,32 @@ def _build_world() -> World:
     campaign = db.run(campaigns.create_campaign, staff, title=TITLE, addressee=ADDRESSEE, summary=TITLE)
     for company, signatory in zip(COMPANIES[:JOINED], signatories, strict=False):
         scope = {"campaign_id": campaign.id, "member_id": signatory.member_id}
-        db.run(campaigns.invite_members, staff, campaign_id=campaign.id, member_ids=[signatory.member_id])
-        db.run(campaigns.answer_invitation, signatory, join=True, **scope)
-        db.run(works.replace_rows, signatory, rows=build_rows(company.titles[:2]), **scope)
-        db.run(works.submit_list, signatory, consent="public", **scope)
+        db.run(invite_members, staff, campaign_id=campaign.id, member_ids=[signatory.member_id])
+        db.run(answer_invitation, signatory, join=True, **scope)
+        db.run(replace_rows, signatory, rows=build_rows(company.titles[:2]), **scope)
+        db.run(submit_list, signatory, consent="public", **scope)
     return World(staff, colleague, scenario.officers[0], signatories, campaign.id)
 
 
 def register_company(session: Session, act: Actor, company: Company) -> Actor:
     """Add a company to the registry and return its signatory."""
     slug = company.english.lower().replace(" ", "-")
-    row = members.MemberRow(
+    row = MemberRow(
         names=company.names,
         reading="カイシャ",
         category="animation",
         slug=slug,
         contact_email=f"legal@{slug}.example",
     )
-    return _add_user(session, act, members.create_member(session, act, row=row).id, [Role.signatory])
+    return _add_user(session, act, create_member(session, act, row=row).id, [Role.signatory])
 
 
 def _add_user(session: Session, act: Actor, member_id: str | None, roles) -> Actor:
-    person = identity.create_person(
-        session, act, email=f"{new_id()}@example.example", name="Sato Jiro", language="en"
-    )
+    person = create_person(session, act, email=f"{new_id()}@example.example", name="Sato Jiro", language="en")
     authority = {"authority": "Director"} if member_id else {}
-    members.add_seat(session, act, person_id=person.id, member_id=member_id, roles=roles, **authority)
+    add_seat(session, act, person_id=person.id, member_id=member_id, roles=roles, **authority)
     return make_actor(*roles, member_id=member_id, person_id=person.id, person_name=person.name, at=AT)
 
 
-def build_rows(titles) -> list[works.WorkRow]:
-    return [works.WorkRow(title, kind=works.WorkKind.tv, published="2020") for title in titles]
+def build_rows(titles) -> list[WorkRow]:
+    return [WorkRow(title, kind=WorkKind.tv, published="2020") for title in titles]

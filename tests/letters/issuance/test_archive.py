@@ -26,7 +26,7 @@ from portal.letters.seal.long_term import ArchivalPdf, CertificateStatusError, c
 from portal.letters.seal.signer import load_sealer, seal_pdf
 from portal.letters.seal.timestamps import TimestampAuthority, TimestampError
 from portal.letters.verification import service as verification
-from portal.letters.verification.verifier import VerificationStatus
+from portal.letters.verification.verdict import VerificationStatus
 from tests.letters.authorities import FakeAuthorities
 from tests.letters.seal_examples import AT, make_example_projection, make_sealed_letter, render_stub_pdf
 from tests.letters.world import open_test_installation

@@ -18,7 +18,7 @@ from portal.letters import service
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance.cancellation import cancel_issue
 from portal.notifications import delivery, mailer
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import abandon_letter
 from portal.tasks import service as tasks
 from tests.application.small_app import client_of, small_app, submit
 from tests.letters.world import open_test_installation
@@ -121,7 +121,7 @@ def test_a_cancelled_letter_is_issued_under_a_new_number_after_a_new_vote(
 @pytest.mark.variation
 def test_a_cancelled_letter_can_be_abandoned_and_has_no_record(scenario, issue):
     cancel(scenario, issue)
-    db.run(signoffs.abandon_letter, scenario.staff, letter_id=scenario.letter_id)
+    db.run(abandon_letter, scenario.staff, letter_id=scenario.letter_id)
     with pytest.raises(NotFound, match="void"):
         db.read(service.get_full_record, scenario.staff, issue.id)
 

@@ -16,10 +16,10 @@ from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance.download_links import build_download_context, resolve_download
 from portal.letters.pdf.certificate import render_certificate_pdf
-from portal.members import service as members
+from portal.members.registry.service import update_association_settings
 from portal.notifications.outbox import ATTACHMENTS_KEY
-from portal.signoffs import service as signoffs
 from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.rounds.extension import extend_round
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_pages
 from tests.signoffs.scenario import BOTH_LEVELS, STRICT
@@ -97,7 +97,7 @@ def test_issued_email_attaches_the_edition_each_recipient_may_see(
     scenario, installation, shares_addressee_edition
 ):
     choices = {"members_get_addressee_edition": shares_addressee_edition}
-    db.run(members.update_association_settings, scenario.staff, choices=choices, shown="")
+    db.run(update_association_settings, scenario.staff, choices=choices, shown="")
     send_for_signature(scenario)
     scenario.sign(0)
     scenario.sign(1)
@@ -142,7 +142,7 @@ def test_certificate_shows_security_level_late_additions_and_sender_overlap(
         scenario.staff = replace(scenario.officers[0], roles=scenario.staff.roles | {Role.officer})
     round_ = scenario.open()
     terms = {"shown": round_.deadline, "deadline": round_.deadline + timedelta(days=1), "reason": "Holidays."}
-    db.run(signoffs.extend_round, scenario.staff, round_id=round_.id, **terms)
+    db.run(extend_round, scenario.staff, round_id=round_.id, **terms)
     scenario.carry()
     record = db.read(letters.get_full_record, scenario.staff, sign_and_issue(scenario, installation).id)
     record["counted"]["added"] = [{"names": {"en": "Latecomer Ltd."}, "at": "2026-11-22T09:00:00Z"}]

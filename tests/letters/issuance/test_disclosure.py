@@ -16,8 +16,8 @@ from portal.letters.record.editions import _PRIVATE_KEYS
 from portal.letters.record.omissions import add_omissions
 from portal.rehearsal.scenario import submit_works_file
 from portal.signoffs.consents import Naming
-from portal.works import service as works
 from portal.works.claim_rules import ClaimAnswer
+from portal.works.claims.service import answer_claims, mark_joint
 from tests.application.small_app import small_app
 from tests.support.disclosure import Campaign
 from tests.support.matches import list_matches
@@ -147,7 +147,7 @@ def test_co_owner_cannot_tell_an_unnamed_partner_from_one_that_declined(campaign
     for n, member_id in enumerate(campaign.scenario.member_ids):
         scope = {"campaign_id": campaign.scenario.campaign_id, "member_id": member_id}
         keys = [claim.key for claim in db.read(list_matches, campaign.manager(n), **scope)]
-        db.run(works.mark_joint, campaign.manager(n), **scope, keys=keys)
+        db.run(mark_joint, campaign.manager(n), **scope, keys=keys)
     campaign.vote()
     campaign.scenario.sign(2, "decline", reason="No.")
     for edition in campaign.issue().editions:
@@ -164,7 +164,7 @@ def test_officer_is_asked_about_a_title_only_if_no_signatory_lists_it(campaign, 
         scope = {"campaign_id": campaign.scenario.campaign_id, "member_id": member_id}
         keys = [claim.key for claim in db.read(list_matches, campaign.manager(n), **scope)]
         answer = ClaimAnswer(ours=True, is_different=not is_joint)
-        db.run(works.answer_claims, campaign.manager(n), **scope, keys=keys, answer=answer)
+        db.run(answer_claims, campaign.manager(n), **scope, keys=keys, answer=answer)
     campaign.add_sentence("One example is “Starfall Odyssey”.")
     campaign.vote()
     assert bool(campaign.list_questions()) == is_joint

@@ -17,7 +17,7 @@ from portal.letters.verification.pdf_reader import SealedPdf
 from portal.letters.verification.service import check_file
 from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, list_layout_numbers
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
-from portal.signoffs.service import close_round
+from portal.signoffs.rounds.closing import close_round
 from tests.letters.register.issued import issue_letter
 from tests.letters.verification.test_finished_pdf import read_pages
 from tests.support.pdf_files import make_pdf

@@ -18,9 +18,9 @@ from portal.letters.issuance import snapshot
 from portal.letters.preflight import publication
 from portal.letters.preflight.service import check_draft
 from portal.letters.service import publish_issue, withdraw_issue
-from portal.signoffs import service as signoffs
 from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.forms.answers import SignoffForm
+from portal.signoffs.rounds.closing import close_round
 from tests.support.audit.closing import _Audit
 from tests.support.audit.wishes import Wishes
 from tests.support.disclosure import HIDDEN, Campaign
@@ -186,7 +186,7 @@ def test_signer_details_are_omitted_unless_kept(case, monkeypatch):
 def test_officer_must_tick_keep_for_the_text(case):
     case.add_sentence(SENTENCE)
     case.vote()
-    db.run(signoffs.close_round, case.staff, round_id=case.scenario.round.id)
+    db.run(close_round, case.staff, round_id=case.scenario.round.id)
     boxes = lxml.html.fromstring(case.read(case.scenario.officers[0])).xpath("//input[@name='keep']")
     assert [box.get("value") for box in boxes] == list_targets(case)
     assert {(box.checked, "required" in box.attrib) for box in boxes} == {(False, True)}

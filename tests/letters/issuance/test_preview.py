@@ -12,8 +12,9 @@ from portal.letters.issuance import preview
 from portal.letters.issuance import service as issuance
 from portal.letters.models import Edition, Issue
 from portal.letters.verification import service as verification
-from portal.signoffs import service as signoffs
+from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.tasks import service as tasks
+from portal.tasks.runner import make_run_handler
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_pages
 from tests.signoffs.scenario import CONSENTS
@@ -143,7 +144,7 @@ def test_preview_is_rejected_for_ended_votes_unknown_editions_and_members(scenar
     scenario.open("2/3")
     scenario.carry(0, 1)
     db.run(
-        signoffs.return_letter_to_drafting,
+        return_letter_to_drafting,
         scenario.officers[0],
         round_id=scenario.round.id,
         reason="The second demand is too wide.",
@@ -184,7 +185,7 @@ def test_preview_can_be_rendered_as_a_background_task(scenario, installation):
     assert db.read(preview.count_listed_works, act, round_id=scenario.round.id) == 6
     task_id = db.run(preview.enqueue_draft, act, round_id=scenario.round.id, edition="public")
     assert db.run(preview.enqueue_draft, act, round_id=scenario.round.id, edition="public") == task_id
-    tasks.make_run_handler({preview.DRAFT_TASK: preview.make_draft_handler(installation)})(
+    make_run_handler({preview.DRAFT_TASK: preview.make_draft_handler(installation)})(
         act, {"errand_id": task_id}
     )
     file = db.read(tasks.get_task_file, act, errand_id=task_id)

@@ -20,9 +20,9 @@ from portal.core.ids import new_id
 from portal.letters import service
 from portal.letters.issuance import service as issuance
 from portal.letters.models import Edition, Issue, IssueState, LetterNumber
-from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.models import Countersignature, Round, RoundState, Signoff
+from portal.signoffs.rounds.closing import close_round
 from tests.letters.world import open_test_installation
 from tests.support.scenarios.races import UNLOCKED_TIMEOUT, Meeting, together
 from tests.support.tiers import SOAK
@@ -104,7 +104,7 @@ def make_final_actions(scenario, installation, rng):
         return scenario.withdraw(rng.randrange(6))
 
     def close():
-        return db.run(signoffs.close_round, staff, round_id=round_id)
+        return db.run(close_round, staff, round_id=round_id)
 
     def countersign():
         return scenario.countersign()
@@ -145,7 +145,7 @@ def test_forty_concurrent_vote_and_issue_actions_yield_at_most_one_valid_letter(
     # Finish the remaining steps sequentially.
     for member in range(6):
         _run_ignoring_rejection(lambda member=member: scenario.sign(member))
-    _run_ignoring_rejection(lambda: db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id))
+    _run_ignoring_rejection(lambda: db.run(close_round, scenario.staff, round_id=scenario.round.id))
     _run_ignoring_rejection(scenario.countersign)
     _run_ignoring_rejection(
         lambda: db.run(

@@ -4,6 +4,7 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.models import Stage
 from portal.letters.issuance.service import reserve_issue
 from tests.letters.world import open_test_installation
 
@@ -12,7 +13,7 @@ pytestmark = pytest.mark.variation
 
 def test_reserving_moves_to_the_letter_stage_and_the_move_may_be_repeated(database, make_scenario, tmp_path):
     scenario = make_scenario(2)
-    staff, stage = scenario.staff, campaigns.Stage.letter
+    staff, stage = scenario.staff, Stage.letter
     scenario.open("2")
     scenario.carry(0, 1)
     scenario.countersign()

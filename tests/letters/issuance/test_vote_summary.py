@@ -12,8 +12,9 @@ from portal.letters.issuance import vote_summary
 from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind, ScheduledWork
-from portal.signoffs import service as signoffs
-from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum, parse_rule
+from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum
+from portal.signoffs.quorum.rules import parse_rule
+from portal.signoffs.rounds.closing import close_round
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.scenarios.corrections import amend
@@ -71,7 +72,7 @@ def test_correction_during_the_vote_appears_in_the_record_and_certificate(databa
     scenario.sign(0)
     amendment = amend(scenario)
     later = scenario.at(scenario.staff, amendment.object_until)
-    scenario.round = db.run(signoffs.close_round, later, round_id=scenario.round.id)
+    scenario.round = db.run(close_round, later, round_id=scenario.round.id)
     scenario.countersign()
     installation = open_test_installation(tmp_path)
     issue = db.run(

@@ -6,7 +6,7 @@ from portal import db
 from portal.core.errors import Conflict
 from portal.letters import supplements
 from portal.letters.preflight.service import check_draft, check_round
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.voiding.service import void_approval
 from tests.application.small_app import client_of
 from tests.support.disclosure import HIDDEN, Campaign
@@ -117,6 +117,6 @@ def test_officer_is_told_of_an_exhibit_that_loses_the_work_of_a_company_that_did
     draft_follow_up(case)
     case.open("1")
     case.scenario.sign(0)
-    db.run(signoffs.close_round, case.staff, round_id=case.scenario.round.id)
+    db.run(close_round, case.staff, round_id=case.scenario.round.id)
     messages = list_messages(check_round, case, round_id=case.scenario.round.id)
     assert messages.count("Exhibit 5 may refer to Company 1, Inc. or its work, so both editions") == 1

@@ -12,7 +12,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.errors import PortalError
 from portal.letters.issuance import service as issuance
 from portal.letters.pdf.letter import render_letter_pdf

@@ -10,7 +10,7 @@ import sys
 import pytest
 from pyhanko.pdf_utils.reader import PdfFileReader
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.digest import canonical_json
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.lib.pdf.text.characters import MissingGlyphError, UnprintableTextError

@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation
 from portal.core.actor import system_actor
 from portal.drafting.visibility import Audience
 from portal.letters import service as letters
@@ -15,9 +15,10 @@ from portal.letters.issuance import service as issuance
 from portal.letters.preflight.contents import Visibility, WorksContents
 from portal.letters.preflight.service import review_round
 from portal.letters.record.schedule import read_schedule
-from portal.signoffs import service as signoffs
-from portal.works import service as works
-from portal.works.service import WorkListing
+from portal.signoffs.rounds.closing import close_round
+from portal.works.claims.service import mark_joint
+from portal.works.fields.work import WorkListing
+from portal.works.submissions.review import accept_submission
 from tests.identity.pages import small_app
 from tests.letters.issuance.test_countersign_and_issue import sign_and_issue
 from tests.letters.world import open_test_installation
@@ -76,10 +77,10 @@ def build_mixed_letter():
     submit(scenario, 1, *make_works("Elm", "Fern", "Gale"))
     submit(scenario, 2, *make_works("Heath", "Iris", "Juniper"))
     submit(scenario, 3, *make_works("Contested", "Kelp"))
-    run_as(scenario, 0, works.mark_joint, keys=list_claim_keys(scenario, 0))
+    run_as(scenario, 0, mark_joint, keys=list_claim_keys(scenario, 0))
     submission = scenario.submissions[scenario.member_ids[1]]
     scope = {"campaign_id": scenario.campaign_id, "member_id": submission.member_id}
-    db.run(works.accept_submission, scenario.staff, **scope, submission_id=submission.id)
+    db.run(accept_submission, scenario.staff, **scope, submission_id=submission.id)
     open_round(scenario)
     scenario.sign(1, consents={**CONSENTS, "naming": "addressee", "listing": "addressee"})
     scenario.sign(2, consents={**CONSENTS, "naming": "unnamed", "listing": "withheld"})
@@ -158,7 +159,7 @@ def test_closing_keeps_title_matches_and_warns_of_each_disputed_entry(installati
     scenario.sign(1, consents={**CONSENTS, "listing": "withheld"})
     site = Site(small_app(tmp_path / "data"), scenario)
     assert "2 works list entries will be left out" in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
-    db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    db.run(close_round, scenario.staff, round_id=scenario.round.id)
     counts = read_contents(scenario, installation).works
     assert (counts.scheduled, counts.disputed) == (Visibility(1, 0, 1), 2)
     issue = sign_and_issue(scenario, installation)
@@ -190,7 +191,7 @@ def test_query_count_does_not_grow_with_the_number_of_companies(installation):
         )
         for member in range(size):
             scope = {"campaign_id": scenario.campaign_id, "member_id": scenario.member_ids[member]}
-            db.run(campaigns.answer_invitation, system_actor(scenario.staff.at), **scope, join=True)
+            db.run(answer_invitation, system_actor(scenario.staff.at), **scope, join=True)
             submit(scenario, member, *make_works(f"Film {member}"))
         scenario.publish()
         open_round(scenario)

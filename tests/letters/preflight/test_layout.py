@@ -10,7 +10,8 @@ from portal.campaigns import service as campaigns
 from portal.core.errors import Conflict, ValidationError
 from portal.letters.preflight import layout, planned
 from portal.letters.record.schema import ScheduledWork
-from portal.members import service as members
+from portal.members.registry.service import create_member, set_association
+from portal.members.registry.validation import MemberRow
 from portal.works.fields.work import WorkListing
 
 
@@ -86,8 +87,8 @@ def list_rejected_fields(use_case, act, **arguments):
 
 def test_unprintable_or_oversized_fields_are_rejected_on_entry(sqlite_database, make_scenario):
     staff, bad_names = make_scenario().staff, {"en": "A 𠀀"}
-    row = members.MemberRow({"en": "Acme"}, category="VTuber𠀀", contact_email="legal@acme.example")
-    assert list_rejected_fields(members.create_member, staff, row=row) == ["category"]
+    row = MemberRow({"en": "Acme"}, category="VTuber𠀀", contact_email="legal@acme.example")
+    assert list_rejected_fields(create_member, staff, row=row) == ["category"]
     for lines in (["𠀀"], ["Office"] * 31, ["long " * 400]):
         addressee = {"names": bad_names, "office": bad_names, "person": bad_names, "address": {"en": lines}}
         assert list_rejected_fields(
@@ -104,4 +105,4 @@ def test_unprintable_or_oversized_fields_are_rejected_on_entry(sqlite_database, 
             "address": {"ja": lines},
             "contact": "office@fca.example",
         }
-        assert list_rejected_fields(members.set_association, staff, **details) == ["name_en", "address_ja"]
+        assert list_rejected_fields(set_association, staff, **details) == ["name_en", "address_ja"]

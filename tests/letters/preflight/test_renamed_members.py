@@ -6,8 +6,9 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict
 from portal.letters.register.public_text import list_mentioned_ids
-from portal.members import service as members
 from portal.members.models import Member, Merged
+from portal.members.registry.service import edit_member, load_member
+from portal.members.registry.validation import member_row
 from portal.signoffs.disclosure.notices import get_mention_notice, list_unconsented_mentions
 from portal.signoffs.rounds.queries import get_roll
 from tests.members.conftest import make_member
@@ -19,10 +20,10 @@ SIGNATORY, ABSENT = 0, 2
 
 
 def rename(portal, index, name):
-    view = db.fetch(members.load_member, portal.scenario.member_ids[index])
-    row = members.member_row({"name_en": name, "country": "NL"}, weight=1)
+    view = db.fetch(load_member, portal.scenario.member_ids[index])
+    row = member_row({"name_en": name, "country": "NL"}, weight=1)
     db.run(
-        members.edit_member,
+        edit_member,
         system_actor(portal.scenario.staff.at),
         member_id=view.id,
         row=row,

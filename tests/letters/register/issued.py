@@ -10,7 +10,7 @@ from portal.audit import log
 from portal.letters import supplements
 from portal.letters.dto import IssueView
 from portal.letters.issuance import service as issuance
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import close_round
 from tests.signoffs.requests.helpers import (
     open_vote,
     send_request,
@@ -57,7 +57,7 @@ def issue_open_vote(app, scenario, **later):
     tokens = send_request(scenario), send_request(scenario, SILENT, 2)
     for member in (0, 1):
         scenario.sign(member, consents={**CONSENTS, "naming": "public", "listing": "withheld"})
-    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
     scenario.countersign()
     staff, installation = (
         scenario.at(scenario.staff, scenario.staff.at + timedelta(**later)),

@@ -10,13 +10,16 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Role
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from portal.letters import service, supplements
 from portal.letters.issuance import service as issuance
-from portal.members import service as members
+from portal.members.registry.service import create_member, update_association_settings
+from portal.members.registry.validation import MemberRow
+from portal.members.seats.service import add_seat
 from portal.people import member_merge
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.document import verify_receipt
+from portal.signoffs.rounds.closing import close_round
 from portal.status import progress, todo
 from tests.application.small_app import client_of, small_app
 from tests.letters.world import open_test_installation
@@ -39,7 +42,7 @@ def issue_letter(scenario, installation, *signers, unnamed=()):
     receipts = [scenario.sign(n, consents={**CONSENTS, "naming": "public"}).signoff.id for n in signers]
     for number in unnamed:
         scenario.sign(number, consents={**CONSENTS, "naming": "unnamed"})
-    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
     scenario.countersign()
     issue = db.run(
         issuance.reserve_issue,
@@ -65,12 +68,12 @@ def signatory(scenario, number):
 
 def add_outsider(scenario):
     """Add a company that is on no roll, as the last member."""
-    row = members.MemberRow(names={"en": "Holdings, Inc.", "ja": "株式会社持株"}, reading="モチカブ")
+    row = MemberRow(names={"en": "Holdings, Inc.", "ja": "株式会社持株"}, reading="モチカブ")
     system = system_actor(scenario.staff.at)
-    member = db.run(members.create_member, system, row=row)
-    person = db.run(identity.create_person, system, email="heir@example.example", name="Heir", language="en")
+    member = db.run(create_member, system, row=row)
+    person = db.run(create_person, system, email="heir@example.example", name="Heir", language="en")
     db.run(
-        members.add_seat,
+        add_seat,
         system,
         person_id=person.id,
         member_id=member.id,
@@ -177,7 +180,7 @@ def test_merged_company_withdraws_only_the_selected_signatures(scenario, install
 @pytest.mark.integration
 def test_only_the_survivors_users_and_signer_inherit_the_addressee_edition(scenario, installation):
     db.run(
-        members.update_association_settings,
+        update_association_settings,
         scenario.staff,
         choices={"members_get_addressee_edition": True},
         shown="",

@@ -8,6 +8,8 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.errors import NotFound
 from portal.correspondence import service as correspondence
+from portal.correspondence.dto import ManualDelivery
+from portal.correspondence.models import DeliveryChannel
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.service import load_revision
 from portal.letters import service as letters
@@ -59,7 +61,7 @@ def test_company_that_did_not_sign_waits_for_delivery_or_publication(issued):
     assert ATTACHMENTS_KEY in emails[EMAIL]
     assert SILENT not in emails
     assert list_routes(issued, 2, SILENT) == []
-    sent = correspondence.ManualDelivery(next(iter(correspondence.DeliveryChannel)), "Legal", staff.at)
+    sent = ManualDelivery(next(iter(DeliveryChannel)), "Legal", staff.at)
     delivery = issued.run(correspondence.record_delivery, sent=sent)
     assert len(list_routes(issued, 2, SILENT)) == 5
     db.run(correspondence.fail_delivery, staff, delivery_id=delivery.id, at=staff.at, note="Returned.")
@@ -84,7 +86,7 @@ def test_company_that_withdraws_loses_access_and_its_queued_email(app, issued):
 @pytest.mark.integration
 def test_failed_delivery_is_listed_before_the_next_step(issued):
     scenario, staff = issued.scenario, issued.scenario.staff
-    sent = correspondence.ManualDelivery(next(iter(correspondence.DeliveryChannel)), "Legal", staff.at)
+    sent = ManualDelivery(next(iter(DeliveryChannel)), "Legal", staff.at)
     delivery = issued.run(correspondence.record_delivery, sent=sent)
     db.run(correspondence.fail_delivery, staff, delivery_id=delivery.id, at=staff.at, note="Returned.")
     text = db.fetch(load_revision, scenario.round.revision_id).document

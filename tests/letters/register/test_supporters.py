@@ -10,6 +10,7 @@ import pytest
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.bundles.tasks import collect_bundle_files
@@ -18,12 +19,14 @@ from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.letters.register.addenda import LetterAddenda, SupporterGroup
 from portal.sending.sign_on.queue import find_queue
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.service import withdraw_signoff
 from portal.signoffs.consents import Naming
 from portal.signoffs.receipts.layouts import v2 as layout_v2
 from portal.signoffs.receipts.pdf import render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from portal.signoffs.receipts.verification import verify_proof_document
 from portal.signoffs.requests import tokens
+from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.sign_on import supporters
 from portal.signoffs.sign_on.links import open_link
 from tests.application.small_app import client_of
@@ -39,7 +42,7 @@ NAMING = {"Tide Guild": Naming.public, "Quiet Guild": Naming.unnamed, "Gone Guil
 
 
 def withdraw(scenario, act):
-    db.run(signoffs.withdraw_signoff, act, round_id=scenario.round.id, key=act.member_id)
+    db.run(withdraw_signoff, act, round_id=scenario.round.id, key=act.member_id)
 
 
 @pytest.fixture
@@ -142,11 +145,11 @@ def test_certificate_and_receipt_say_how_a_supporter_signed(signed):
 @pytest.mark.integration
 def test_letter_with_only_supporters_is_sealed_and_claims_no_quorum(app, make_scenario):
     scenario, installation = make_scenario(at=start_of_minute()), app.extensions["rensho-house"]
-    options = campaigns.LetterOptions(locations=True)
+    options = LetterOptions(locations=True)
     db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options)
     scenario.open("no minimum", deadline=scenario.staff.at + timedelta(days=3), only=())
     scenario.support("Tide Guild")
-    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
     scenario.countersign()
     issue = db.run(
         issuance.reserve_issue,

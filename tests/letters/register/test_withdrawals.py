@@ -14,8 +14,9 @@ from portal.letters import service
 from portal.letters.issuance import service as issuance
 from portal.letters.register import withdrawals
 from portal.letters.verification import service as verification
-from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.document import verify_receipt
+from portal.signoffs.rounds.closing import close_round
+from portal.signoffs.tally import get_tally
 from tests.application.small_app import client_of, small_app
 from tests.letters.world import open_test_installation
 from tests.signoffs.scenario import AT, CONSENTS
@@ -35,7 +36,7 @@ def reserve_letter(scenario, installation):
     for member, naming in enumerate(NAMING):
         scenario.sign(member, consents={**CONSENTS, "naming": naming, "listing": "withheld"})
     scenario.sign(4, "decline", reason="No.")
-    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
     scenario.countersign()
     return db.run(
         issuance.reserve_issue,
@@ -74,9 +75,7 @@ def test_withdrawal_after_numbering_leaves_the_record_and_tally_unchanged(scenar
     )
     assert (again.id, again.reference) == (issue.id, issue.reference)
     assert db.read(service.get_full_record, scenario.staff, issue.id) == record
-    assert (
-        db.read(lambda s, _a: signoffs.get_tally(s, scenario.round.id, LATER), scenario.staff).approved == 4
-    )
+    assert db.read(lambda s, _a: get_tally(s, scenario.round.id, LATER), scenario.staff).approved == 4
     issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     assert db.read(service.get_issue, scenario.staff, issue.id).state == "sealed"
 

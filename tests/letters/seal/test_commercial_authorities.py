@@ -13,7 +13,8 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 
 from portal import app, db
-from portal.config import InvalidSettingError, from_environment
+from portal.config.environment import from_environment
+from portal.config.variables import InvalidSettingError
 from portal.core.errors import PortalError
 from portal.jobs import queue
 from portal.letters.installation import open_installation

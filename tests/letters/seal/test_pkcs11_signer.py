@@ -16,7 +16,7 @@ from portal.letters.seal import pkcs11_signer
 from portal.letters.seal.pkcs11_signer import Pkcs11Token, load_token_sealer
 from portal.letters.seal.signer import SealKeyError, seal_pdf
 from portal.letters.seal.trial import check_sealer
-from portal.letters.verification.verifier import StepName, StepOutcome
+from portal.letters.verification.verdict import StepName, StepOutcome
 from tests.letters.authorities import FakeAuthorities
 from tests.letters.seal_examples import AT, make_example_projection, render_stub_pdf
 from tests.letters.world import open_test_installation

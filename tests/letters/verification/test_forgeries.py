@@ -12,7 +12,7 @@ from functools import cache
 
 import pytest
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.digest import canonical_json, digest_bytes
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.verification.verdict import StepName, VerificationStatus

@@ -10,7 +10,7 @@ import zlib
 
 import pytest
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.digest import canonical_json, digest_bytes
 from portal.letters.record.schedule import COLUMNS
 from portal.letters.seal.signer import seal_pdf

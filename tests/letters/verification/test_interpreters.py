@@ -13,7 +13,7 @@ from functools import cache
 
 import pytest
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.digest import digest_bytes
 from portal.letters.record.schedule import read_schedule
 from portal.letters.seal.signer import seal_pdf

@@ -14,7 +14,7 @@ from io import BytesIO
 import pytest
 
 from portal.audit.signed_note import Signer
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.letter import layouts
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record.schema import LAYOUT, OLDEST_LAYOUT, EditionKind, build_full_record

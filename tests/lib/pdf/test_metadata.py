@@ -13,7 +13,7 @@ import pytest
 from lxml import etree
 from pyhanko.pdf_utils.reader import PdfFileReader
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.lib.pdf.canvas import PdfCanvas, get_serif_family
 from portal.lib.pdf.icc import build_srgb_profile
 from portal.lib.pdf.metadata import PdfAttachment, PdfMetadata

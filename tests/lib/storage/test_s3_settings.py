@@ -7,7 +7,8 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 import obstore
 import pytest
 
-from portal.config import InvalidSettingError, from_environment
+from portal.config.environment import from_environment
+from portal.config.variables import InvalidSettingError
 from portal.lib.storage import s3
 from portal.lib.storage.factory import open_file_store
 

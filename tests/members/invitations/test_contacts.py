@@ -14,17 +14,21 @@ from portal.core.digest import hash_token
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, StepUpRequiredError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.identity import service as identity
+from portal.identity.people.service import find_person
 from portal.members import member_merge, privacy
-from portal.members import service as members
 from portal.members.invitations import signers
-from portal.members.invitations.answers import SsoRegistryAdapter
+from portal.members.invitations.answers import SsoRegistryAdapter, accept_invitation
 from portal.members.invitations.contacts import invite_contacts
 from portal.members.invitations.joining import decide_proposed_names, join_as_contact
 from portal.members.invitations.overview import get_join_statuses
+from portal.members.invitations.referrals import invite_referred_colleague, redirect_invitation
+from portal.members.invitations.reminders import correct_invitation_email
+from portal.members.invitations.service import revoke_invitation
 from portal.members.models import Invitation, Member
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.signers import appoint_signer
+from portal.members.registry.service import create_member, edit_member, load_member, set_association
+from portal.members.registry.validation import MemberRow
 from portal.notifications.models import Message
 from portal.privacy import erasure
 from tests.conftest import make_actor
@@ -50,7 +54,7 @@ NEW_NAME = {"name_en": "Mizuki Music Inc."}
 
 
 def set_assurance(level):
-    db.run(members.set_association, SYSTEM, **ASSOCIATION, choices={"assurance": level})
+    db.run(set_association, SYSTEM, **ASSOCIATION, choices={"assurance": level})
 
 
 @pytest.fixture
@@ -70,7 +74,7 @@ def get_status(member, at=AT):
 
 
 def reload(member):
-    return db.fetch(members.load_member, member.id)
+    return db.fetch(load_member, member.id)
 
 
 def join(token, **more):
@@ -78,8 +82,8 @@ def join(token, **more):
 
 
 def edit(member, **changes):
-    row = replace(members.MemberRow.from_view(member), **changes)
-    db.run(members.edit_member, SYSTEM, member_id=member.id, row=row, shown=reload(member).digest)
+    row = replace(MemberRow.from_view(member), **changes)
+    db.run(edit_member, SYSTEM, member_id=member.id, row=row, shown=reload(member).digest)
 
 
 def execute(*arguments):
@@ -115,7 +119,7 @@ def test_contact_joins_on_one_page_and_staff_accept_the_name(app, staff, member,
     assert "You have joined" in contact.get(contact.post(path, **details, **NEW_NAME))
 
     assert contact.where("/account").startswith("/sign-in")
-    assert db.fetch(identity.find_person, EMAIL) is None
+    assert db.fetch(find_person, EMAIL) is None
     assert reload(member) == replace(
         member, contact_name="Aya M. Mizuki", contact_title="Chair", contact_language="en"
     )
@@ -159,10 +163,10 @@ def test_editing_the_name_settles_the_proposal(member, token):
 def test_password_account_and_sso_cannot_accept_invitation_without_roles(token):
     with pytest.raises(Conflict):
         accept(token)
-    assert db.fetch(identity.find_person, EMAIL) is None
+    assert db.fetch(find_person, EMAIL) is None
     user, sso = make_actor(person_id=make_person(EMAIL).id, at=AT), SsoRegistryAdapter()
     with pytest.raises(Conflict):
-        db.run(members.accept_invitation, user, token=token)
+        db.run(accept_invitation, user, token=token)
     assert db.run(sso.invited, anonymous(), token_hash=hash_token(token)) is None
     with pytest.raises(Conflict):
         db.run(sso.accept, user, token_hash=hash_token(token))
@@ -178,12 +182,10 @@ def test_invitation_to_a_role_is_listed_but_cannot_be_joined(member, inbox):
 
 
 def test_referred_colleague_becomes_the_contact_without_roles(member, token):
-    db.run(members.redirect_invitation, anonymous(), token=token, name="Ren", email="ren@mizuki.example")
+    db.run(redirect_invitation, anonymous(), token=token, name="Ren", email="ren@mizuki.example")
     assert reload(member) == member
     assert db.run(invite_contacts, SYSTEM) == ()
-    assert not db.run(
-        members.invite_referred_colleague, SYSTEM, invitation_id=read_invitation(token).id
-    ).roles
+    assert not db.run(invite_referred_colleague, SYSTEM, invitation_id=read_invitation(token).id).roles
     assert reload(member) == replace(
         member,
         contact_email="ren@mizuki.example",
@@ -198,7 +200,7 @@ def test_company_admin_cannot_manage_the_contact(member, token):
     with pytest.raises(Forbidden):
         db.run(invite_contacts, manager, member_ids=[member.id])
     with pytest.raises(NotFound):
-        db.run(members.revoke_invitation, manager, invitation_id=read_invitation(token).id)
+        db.run(revoke_invitation, manager, invitation_id=read_invitation(token).id)
 
 
 @pytest.mark.both_databases
@@ -263,7 +265,7 @@ def test_invite_all_renews_expired_invitations_and_skips_the_rest(member, token)
 @pytest.mark.variation
 @pytest.mark.both_databases
 def test_revoked_contact_can_be_invited_singly(member, token):
-    db.run(members.revoke_invitation, SYSTEM, invitation_id=read_invitation(token).id)
+    db.run(revoke_invitation, SYSTEM, invitation_id=read_invitation(token).id)
     assert (get_status(member).main.state, get_status(member).offers_invitation) == ("revoked", True)
     db.run(invite_contacts, system_actor(AT + timedelta(hours=1)), member_ids=[member.id])
     assert get_status(member).main.state == "invited"
@@ -276,7 +278,7 @@ def test_inviting_and_correcting_need_a_step_up_only_at_strict(member):
         make_actor(Role.case_manager, person_id=make_person("sam@alliance.example").id, at=AT), proof=None
     )
     (sent,) = db.run(invite_contacts, act)
-    db.run(members.correct_invitation_email, act, invitation_id=sent.id, email="ren@mizuki.example")
+    db.run(correct_invitation_email, act, invitation_id=sent.id, email="ren@mizuki.example")
     assert reload(member) == replace(member, contact_email="ren@mizuki.example", contact_changed_at=AT)
     set_assurance("strict")
     with pytest.raises(StepUpRequiredError):
@@ -314,7 +316,7 @@ def read_texts(html, xpath):
 def test_members_counts_follow_the_search_and_filter_the_list(staff, member, token):
     join(token)
     for name in ("Otter Music", "Heron Films"):
-        db.run(members.create_member, SYSTEM, row=members.MemberRow(names={"en": name}))
+        db.run(create_member, SYSTEM, row=MemberRow(names={"en": name}))
     counts = "//nav[@aria-label='Invitations']/a"
     assert read_texts(staff.get("/members"), counts) == ["All 3", "Joined 1", "Not invited 2"]
     link = lxml.html.fromstring(staff.get("/members?search=music")).xpath(counts)[-1]

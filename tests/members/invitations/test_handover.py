@@ -8,8 +8,14 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.sessions import load_session
+from portal.members.invitations import handover
+from portal.members.invitations.answers import accept_invitation
+from portal.members.invitations.handover import get_pending_successor
+from portal.members.invitations.service import list_invitations
+from portal.members.registry.service import set_association
+from portal.members.seats.safeguards import is_last_manager
+from portal.members.seats.service import end_seat, grant_roles, list_active_seats, load_seat
 from tests.conftest import make_actor
 from tests.members.conftest import (
     ASSOCIATION,
@@ -26,26 +32,24 @@ from tests.support.sessions import start_test_session
 
 @pytest.fixture
 def world(database, inbox):
-    db.run(members.set_association, system_actor(AT), **ASSOCIATION)
+    db.run(set_association, system_actor(AT), **ASSOCIATION)
     return World()
 
 
 def hand_over(act, seat, email="next@mizuki.example", name="次 の人"):
-    return db.run(members.hand_over, act, seat_id=seat.id, email=email, name=name)
+    return db.run(handover.hand_over, act, seat_id=seat.id, email=email, name=name)
 
 
 def accept(name="次 の人"):
     anonymous = replace(make_actor(at=AT), person_id=None)
-    accepted = db.run(
-        members.accept_invitation, anonymous, token=_newest_token(), name=name, password=PASSWORD
-    )
-    return db.read(lambda s, _a: members.load_seat(s, accepted.seat_id), system_actor(AT))
+    accepted = db.run(accept_invitation, anonymous, token=_newest_token(), name=name, password=PASSWORD)
+    return db.read(lambda s, _a: load_seat(s, accepted.seat_id), system_actor(AT))
 
 
 @pytest.mark.variation
 def test_accepted_handover_transfers_roles_and_ends_old_seat(world):
     db.run(
-        members.grant_roles,
+        grant_roles,
         world.manager,
         seat_id=world.seat.id,
         roles=[Role.viewer, Role.contributor],
@@ -54,9 +58,7 @@ def test_accepted_handover_transfers_roles_and_ends_old_seat(world):
     grant = start_test_session(world.clerk.id, world.seat.id, at=AT)
     invitation = hand_over(world.manager, world.seat)
     assert invitation.roles == {Role.viewer, Role.contributor}
-    assert (
-        db.read(members.get_pending_successor, world.manager, seat_id=world.seat.id) == "next@mizuki.example"
-    )
+    assert db.read(get_pending_successor, world.manager, seat_id=world.seat.id) == "next@mizuki.example"
     assert world.load_seat().ended_at is None  # Nothing changes until acceptance.
     with pytest.raises(Conflict):
         hand_over(world.manager, world.seat, "third@mizuki.example")
@@ -67,7 +69,7 @@ def test_accepted_handover_transfers_roles_and_ends_old_seat(world):
         world.member.id,
     )
     assert world.load_seat().ended_at == AT
-    assert db.read(lambda s, _a: identity.load_session(s, grant.token, AT), system_actor(AT)) is None
+    assert db.read(lambda s, _a: load_session(s, grant.token, AT), system_actor(AT)) is None
 
 
 @pytest.mark.parametrize("actor_name", ["manager", pytest.param("staff", marks=pytest.mark.variation)])
@@ -90,21 +92,21 @@ def test_last_manager_can_hand_over_own_seat(world):
 
 def test_last_manager_cannot_leave_but_staff_can_end_the_seat(world):
     for use_case, values in (
-        (members.end_seat, {}),
-        (members.grant_roles, {"roles": [Role.viewer]}),
+        (end_seat, {}),
+        (grant_roles, {"roles": [Role.viewer]}),
     ):
         with pytest.raises((Conflict, Forbidden)):
             db.run(use_case, world.manager, seat_id=world.boss_seat.id, **values)
-    assert db.read(lambda s, _a: members.is_last_manager(s, world.boss_seat.id), world.manager)
-    assert not db.read(lambda s, _a: members.is_last_manager(s, world.seat.id), world.manager)
+    assert db.read(lambda s, _a: is_last_manager(s, world.boss_seat.id), world.manager)
+    assert not db.read(lambda s, _a: is_last_manager(s, world.seat.id), world.manager)
     second = make_person("m2@mizuki.example", "M")
     give_seat(second, world.member, Role.manager)
-    assert not db.read(lambda s, _a: members.is_last_manager(s, world.boss_seat.id), world.manager)
-    db.run(members.end_seat, world.manager, seat_id=world.boss_seat.id)
+    assert not db.read(lambda s, _a: is_last_manager(s, world.boss_seat.id), world.manager)
+    db.run(end_seat, world.manager, seat_id=world.boss_seat.id)
     # Staff can remove the last manager.
     staff = world.staff
-    remaining = db.read(lambda s, _a: members.list_active_seats(s, world.member.id, Role.manager), staff)
-    db.run(members.end_seat, staff, seat_id=remaining[0].id)
+    remaining = db.read(lambda s, _a: list_active_seats(s, world.member.id, Role.manager), staff)
+    db.run(end_seat, staff, seat_id=remaining[0].id)
 
 
 @pytest.mark.variation
@@ -115,14 +117,11 @@ def test_managers_removing_each_other_concurrently_leaves_one(world):
     seat = give_seat(second, world.member, Role.manager)
     other_manager = actor_for(second, Role.manager, member=world.member)
     results = run_concurrently(
-        lambda: db.run(members.end_seat, world.manager, seat_id=seat.id) or "ended",
-        lambda: db.run(members.end_seat, other_manager, seat_id=world.boss_seat.id) or "ended",
+        lambda: db.run(end_seat, world.manager, seat_id=seat.id) or "ended",
+        lambda: db.run(end_seat, other_manager, seat_id=world.boss_seat.id) or "ended",
     )
     assert results.count("ended") == 1
-    assert (
-        len(db.read(lambda s, _a: members.list_active_seats(s, world.member.id, Role.manager), world.staff))
-        == 1
-    )
+    assert len(db.read(lambda s, _a: list_active_seats(s, world.member.id, Role.manager), world.staff)) == 1
 
 
 def test_handover_rejects_invalid_address_wrong_actor_and_ended_seat(world):
@@ -136,7 +135,7 @@ def test_handover_rejects_invalid_address_wrong_actor_and_ended_seat(world):
         hand_over(world.manager, other_seat)
     with pytest.raises(Forbidden):
         hand_over(actor_for(world.clerk, Role.signatory, member=world.member), world.seat)
-    db.run(members.end_seat, world.manager, seat_id=world.seat.id)
+    db.run(end_seat, world.manager, seat_id=world.seat.id)
     with pytest.raises(Conflict):
         hand_over(world.manager, world.seat)
-    assert db.read(members.list_invitations, world.manager, member_id=world.member.id) == ()
+    assert db.read(list_invitations, world.manager, member_id=world.member.id) == ()

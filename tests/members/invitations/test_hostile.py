@@ -14,8 +14,17 @@ from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound, PortalError, ValidationError
 from portal.core.permissions import Role
 from portal.identity.rate_limits import LIMITS
-from portal.members import service as members
+from portal.members.invitations.answers import accept_invitation, decline_invitation
+from portal.members.invitations.referrals import list_invitations_needing_action, redirect_invitation
+from portal.members.invitations.reminders import correct_invitation_email, send_due_invitation_reminders
+from portal.members.invitations.service import (
+    create_first_administrator,
+    list_invitations,
+    resend_invitation,
+    revoke_invitation,
+)
 from portal.members.models import Invitation, Member
+from portal.members.seats.service import list_person_seats, list_seats
 from portal.notifications import mailer
 from portal.notifications.delivery import deliver_due
 from portal.notifications.mailer import PermanentMailError
@@ -53,10 +62,8 @@ def test_accepted_invitation_cannot_be_accepted_declined_or_redirected(mizuki, i
     accept(token)
     for respond in (
         lambda: accept(token, name="Somebody Else"),
-        lambda: db.run(members.decline_invitation, anonymous(), token=token, reason=""),
-        lambda: db.run(
-            members.redirect_invitation, anonymous(), token=token, name="X", email="x@mizuki.example"
-        ),
+        lambda: db.run(decline_invitation, anonymous(), token=token, reason=""),
+        lambda: db.run(redirect_invitation, anonymous(), token=token, name="X", email="x@mizuki.example"),
     ):
         with pytest.raises(Conflict):
             respond()
@@ -80,10 +87,8 @@ def test_only_one_of_concurrent_accept_decline_and_redirect_succeeds(mizuki, inb
 
     actions = (
         lambda: accept(token),
-        lambda: db.run(members.decline_invitation, anonymous(), token=token, reason=""),
-        lambda: db.run(
-            members.redirect_invitation, anonymous(), token=token, name="X", email="x@mizuki.example"
-        ),
+        lambda: db.run(decline_invitation, anonymous(), token=token, reason=""),
+        lambda: db.run(redirect_invitation, anonymous(), token=token, name="X", email="x@mizuki.example"),
     )
     threads = [threading.Thread(target=respond, args=(answer,)) for answer in actions]
     [thread.start() for thread in threads]
@@ -95,7 +100,7 @@ def test_only_one_of_concurrent_accept_decline_and_redirect_succeeds(mizuki, inb
 def test_revoked_invitation_cannot_be_accepted(mizuki, inbox):
     invitation = invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
-    db.run(members.revoke_invitation, staff(), invitation_id=invitation.id)
+    db.run(revoke_invitation, staff(), invitation_id=invitation.id)
     with pytest.raises(Conflict):
         accept(token)
 
@@ -112,9 +117,9 @@ def test_invitation_can_be_accepted_until_one_second_before_expiry(mizuki, inbox
 def test_resend_and_reminder_invalidate_earlier_invitation_links(mizuki, inbox):
     invitation = invite(mizuki)
     read_invitation_tokens(inbox)
-    db.run(members.resend_invitation, staff(), invitation_id=invitation.id)
+    db.run(resend_invitation, staff(), invitation_id=invitation.id)
     deliver_due(AT)
-    members.send_due_invitation_reminders(system_actor(AT + timedelta(days=3)))
+    send_due_invitation_reminders(system_actor(AT + timedelta(days=3)))
     newest = [token for token in read_invitation_tokens(inbox) if _is_known(token)]
     assert len(newest) == 1
     for token in set(read_invitation_tokens(inbox)) - set(newest):
@@ -132,7 +137,7 @@ def _is_known(token):
 def test_redirected_invitation_cannot_be_accepted_and_sends_no_email(mizuki, inbox):
     invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
-    db.run(members.redirect_invitation, anonymous(), token=token, name="X", email="x@mizuki.example")
+    db.run(redirect_invitation, anonymous(), token=token, name="X", email="x@mizuki.example")
     with pytest.raises(Conflict):
         accept(token)
     # Naming a colleague sends no email, so the form cannot be used as a relay.
@@ -144,7 +149,7 @@ def test_user_with_different_email_address_cannot_accept_invitation(mizuki, inbo
     (token,) = read_invitation_tokens(inbox)
     other = make_person("other@mizuki.example", "別 人")
     with pytest.raises(Conflict, match="for a different account"):
-        db.run(members.accept_invitation, make_actor(person_id=other.id, at=AT), token=token)
+        db.run(accept_invitation, make_actor(person_id=other.id, at=AT), token=token)
 
 
 def test_invitation_link_does_not_sign_in_to_existing_account(mizuki, inbox):
@@ -215,12 +220,12 @@ def test_invitations_of_former_member_cannot_be_accepted_or_created(mizuki, inbo
 
 def test_first_administrator_invitation_cannot_be_reused_or_reissued(database, inbox):
     act = system_actor(AT)
-    token = db.run(members.create_first_administrator, act, email="a@alliance.example", name="A")
+    token = db.run(create_first_administrator, act, email="a@alliance.example", name="A")
     accept(token, name="A")
     with pytest.raises(Conflict):
         accept(token, name="B")
     with pytest.raises(Conflict):
-        db.run(members.create_first_administrator, act, email="b@alliance.example", name="B")
+        db.run(create_first_administrator, act, email="b@alliance.example", name="B")
 
 
 def test_manager_cannot_invite_to_staff_role_or_another_member(mizuki, inbox):
@@ -250,7 +255,7 @@ def test_invitee_name_with_control_or_bidi_characters_is_rejected(mizuki, inbox,
     with pytest.raises(ValidationError):
         accept(token, name=name)
     with pytest.raises(ValidationError):
-        db.run(members.redirect_invitation, anonymous(), token=token, name=name, email="x@mizuki.example")
+        db.run(redirect_invitation, anonymous(), token=token, name=name, email="x@mizuki.example")
 
 
 @pytest.mark.variation
@@ -278,7 +283,7 @@ def test_invitee_address_cannot_inject_email_headers(mizuki, inbox, address):
     invitation = invite(mizuki)
     with pytest.raises(PortalError):
         db.run(
-            members.correct_invitation_email,
+            correct_invitation_email,
             staff(),
             invitation_id=invitation.id,
             email=address.replace("a@", "a@@"),
@@ -312,9 +317,9 @@ def test_acceptance_form_ignores_injected_roles_member_and_email(app, staff_clie
         by_staff="1",
         authority="CEO",
     )
-    (seat,) = db.read(members.list_seats, system_actor(NOW), member_id=member.id)
+    (seat,) = db.read(list_seats, system_actor(NOW), member_id=member.id)
     assert (seat.granted, seat.email) == ({Role.viewer}, "aya@mizuki.example")
-    assert db.read(members.list_seats, system_actor(NOW), member_id=other.id) == ()
+    assert db.read(list_seats, system_actor(NOW), member_id=other.id) == ()
 
 
 @pytest.mark.variation
@@ -406,7 +411,7 @@ def test_invitation_token_is_absent_from_staff_pages_and_logs(app, staff_client,
     member = make_member()
     path = invite_on_page(staff_client, tmp_path, member)
     token = path.rpartition("/")[2]
-    (invitation,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
+    (invitation,) = db.read(list_invitations, system_actor(NOW), member_id=member.id)
     Browser(app).get(path)
     pages = [rule.rule for rule in app.url_map.iter_rules() if "GET" in rule.methods and not rule.arguments]
     pages += [
@@ -433,7 +438,7 @@ def test_invitation_token_is_absent_from_staff_pages_and_logs(app, staff_client,
 def _client_for_person(app, person):
     from tests.support.sessions import client_for
 
-    (seat,) = db.read(lambda s, a: members.list_person_seats(s, person.id), system_actor(NOW))
+    (seat,) = db.read(lambda s, a: list_person_seats(s, person.id), system_actor(NOW))
     return client_for(app, person.id, seat.id)
 
 
@@ -472,7 +477,7 @@ def test_outbox_encrypts_invitation_link_and_wipes_it_when_finished(mizuki, inbo
     assert token.encode() not in message.secret
     assert token not in str(message.context)
     if end == "withdrawn":
-        db.run(members.revoke_invitation, staff(), invitation_id=invitation.id)
+        db.run(revoke_invitation, staff(), invitation_id=invitation.id)
     elif end == "failed":
         _reject_all_mail(f"550 spam, see http://localhost:8000{link}")
         deliver_due(AT)
@@ -491,7 +496,7 @@ def test_outbox_encrypts_invitation_link_and_wipes_it_when_finished(mizuki, inbo
     assert stored.secret is None
     assert token not in repr([getattr(stored, column.name) for column in Message.__table__.columns])
     if end in {"failed", "bounced"}:
-        (task,) = db.read(members.list_invitations_needing_action, staff())
+        (task,) = db.read(list_invitations_needing_action, staff())
         assert task.undelivered
         assert "550" in task.message_error
 
@@ -508,7 +513,7 @@ def _reject_all_mail(reply):
 def test_revoking_invitation_wipes_link_from_queued_reminder(mizuki, inbox):
     invite(mizuki)
     deliver_due(AT)
-    members.send_due_invitation_reminders(system_actor(AT + timedelta(days=3)))
-    invitation = db.read(members.list_invitations, system_actor(AT), member_id=mizuki.id)[0]
-    db.run(members.revoke_invitation, staff(), invitation_id=invitation.id)
+    send_due_invitation_reminders(system_actor(AT + timedelta(days=3)))
+    invitation = db.read(list_invitations, system_actor(AT), member_id=mizuki.id)[0]
+    db.run(revoke_invitation, staff(), invitation_id=invitation.id)
     assert [message.secret for message in _list_messages()] == [None, None]

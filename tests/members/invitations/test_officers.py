@@ -6,14 +6,16 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, ValidationError
 from portal.core.permissions import Role
-from portal.members import service as members
+from portal.members.invitations.answers import accept_invitation
+from portal.members.registry.service import set_association
+from portal.members.seats.service import end_seat, load_seat
 from tests.conftest import make_actor
 from tests.members.conftest import ASSOCIATION, AT, PASSWORD, give_seat, make_person, read_invitation_tokens
 from tests.support.scenarios.invitations import invite, staff
 
 
 def set_assurance(level):
-    db.run(members.set_association, system_actor(AT), **ASSOCIATION, choices={"assurance": level})
+    db.run(set_association, system_actor(AT), **ASSOCIATION, choices={"assurance": level})
 
 
 @pytest.fixture
@@ -28,14 +30,14 @@ def invite_as_officer(seat, act=None, name="Ken Mori"):
 
 def accept(seat, inbox):
     (token,) = read_invitation_tokens(inbox)
-    db.run(members.accept_invitation, make_actor(person_id=seat.person_id, at=AT), token=token)
+    db.run(accept_invitation, make_actor(person_id=seat.person_id, at=AT), token=token)
 
 
 def test_staff_user_becomes_an_officer_by_accepting_an_invitation(seat, inbox):
     invite_as_officer(seat)
-    assert db.fetch(members.load_seat, seat.id).roles == {Role.case_manager}
+    assert db.fetch(load_seat, seat.id).roles == {Role.case_manager}
     accept(seat, inbox)
-    assert db.fetch(members.load_seat, seat.id).roles == {Role.case_manager, Role.officer}
+    assert db.fetch(load_seat, seat.id).roles == {Role.case_manager, Role.officer}
     with pytest.raises(Conflict, match="already has access"):
         invite_as_officer(seat)
 
@@ -62,6 +64,6 @@ def test_invitation_in_another_name_is_rejected(seat):
 def test_removed_user_cannot_return_by_an_open_invitation(seat, inbox):
     invite_as_officer(seat)
     read_invitation_tokens(inbox)
-    db.run(members.end_seat, staff(), seat_id=seat.id)
+    db.run(end_seat, staff(), seat_id=seat.id)
     with pytest.raises(Conflict, match="revoked"):
         accept(seat, inbox)

@@ -11,13 +11,34 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.core.permissions import Role
-from portal.members import service as members
+from portal.members.invitations.answers import decline_invitation
+from portal.members.invitations.referrals import (
+    dismiss_invitation_answer,
+    invite_referred_colleague,
+    list_invitations_needing_action,
+    redirect_invitation,
+)
+from portal.members.invitations.reminders import (
+    correct_invitation_email,
+    get_invitation,
+    send_due_invitation_reminders,
+    send_reminder,
+    set_reminders,
+)
 from portal.members.invitations.schedule import (
     LAST_DAY,
     get_invitation_reminder_days,
     next_reminder,
     parse_reminder_days,
 )
+from portal.members.invitations.service import (
+    invite_person,
+    list_invitations,
+    resend_invitation,
+    revoke_invitation,
+)
+from portal.members.registry.service import set_association
+from portal.members.seats.service import load_seat
 from portal.notifications.delivery import deliver_due
 from tests.conftest import make_actor
 from tests.members.conftest import AT, give_seat, make_member, make_person, read_invitation_tokens
@@ -28,11 +49,11 @@ DAY = timedelta(days=1)
 
 
 def load_invitation(mizuki):
-    return db.read(members.list_invitations, system_actor(AT), member_id=mizuki.id)[0]
+    return db.read(list_invitations, system_actor(AT), member_id=mizuki.id)[0]
 
 
 def remind_at(at):
-    sent = members.send_due_invitation_reminders(system_actor(at))
+    sent = send_due_invitation_reminders(system_actor(at))
     deliver_due(at)
     return sent
 
@@ -80,19 +101,19 @@ def test_invitation_reminders_stop_when_answered_revoked_or_turned_off(mizuki, i
         if stop == "accept":
             accept(token)
         elif stop == "decline":
-            db.run(members.decline_invitation, anonymous(), token=token, reason="")
+            db.run(decline_invitation, anonymous(), token=token, reason="")
         elif stop == "revoke":
-            db.run(members.revoke_invitation, staff(), invitation_id=invitation.id)
+            db.run(revoke_invitation, staff(), invitation_id=invitation.id)
         else:
-            db.run(members.set_reminders, staff(), invitation_id=invitation.id, remind=False)
+            db.run(set_reminders, staff(), invitation_id=invitation.id, remind=False)
     assert remind_at(AT + 3 * DAY) == 0
-    db.run(members.set_reminders, staff(), invitation_id=invitation.id, remind=True)
+    db.run(set_reminders, staff(), invitation_id=invitation.id, remind=True)
     assert remind_at(AT + 3 * DAY) == 1
 
 
 def test_undelivered_invitation_gets_no_reminder(mizuki, inbox):
     invite(mizuki)  # still queued
-    assert members.send_due_invitation_reminders(system_actor(AT + 3 * DAY)) == 0
+    assert send_due_invitation_reminders(system_actor(AT + 3 * DAY)) == 0
 
 
 @pytest.mark.both_databases
@@ -104,7 +125,7 @@ def test_concurrent_workers_send_one_invitation_reminder(mizuki, inbox):
 
     def work():
         barrier.wait()
-        sent.append(db.run(members.send_reminder, system_actor(AT + 3 * DAY), invitation_id=invitation.id))
+        sent.append(db.run(send_reminder, system_actor(AT + 3 * DAY), invitation_id=invitation.id))
 
     threads = [threading.Thread(target=work) for _ in range(3)]
     [thread.start() for thread in threads]
@@ -117,7 +138,7 @@ def test_resending_invitation_restarts_reminder_schedule(mizuki, inbox):
     invitation = invite(mizuki)
     deliver_due(AT)
     assert remind_at(AT + 5 * DAY) == 1
-    db.run(members.resend_invitation, staff_at(AT + 6 * DAY), invitation_id=invitation.id)
+    db.run(resend_invitation, staff_at(AT + 6 * DAY), invitation_id=invitation.id)
     deliver_due(AT + 6 * DAY)
     assert load_invitation(mizuki).reminders == 0
     assert load_invitation(mizuki).next_reminder == AT + 9 * DAY
@@ -130,7 +151,7 @@ def staff_at(at):
 def test_invitation_reminder_days_are_configurable_and_validated(mizuki, inbox):
     from tests.members.conftest import ASSOCIATION
 
-    db.run(members.set_association, system_actor(AT), **ASSOCIATION, choices={"invitation_reminders": []})
+    db.run(set_association, system_actor(AT), **ASSOCIATION, choices={"invitation_reminders": []})
     invite(mizuki)
     deliver_due(AT)
     assert remind_at(AT + 11 * DAY) == 0
@@ -155,7 +176,7 @@ def test_next_reminder_is_after_previous_one_and_before_expiry(days, hours):
 
 
 def redirect(token, email="kei@mizuki.example", name="水城 圭", **more):
-    db.run(members.redirect_invitation, anonymous(), token=token, name=name, email=email, **more)
+    db.run(redirect_invitation, anonymous(), token=token, name=name, email=email, **more)
 
 
 def test_referred_colleague_gets_same_roles_but_unverified_authority(mizuki, inbox):
@@ -163,15 +184,15 @@ def test_referred_colleague_gets_same_roles_but_unverified_authority(mizuki, inb
     redirect(read_invitation_tokens(inbox)[-1], reason="I moved")
     assert len(read_invitation_tokens(inbox)) == 1
     act = staff()
-    (task,) = db.read(members.list_invitations_needing_action, act)
+    (task,) = db.read(list_invitations_needing_action, act)
     assert (task.named_email, task.reason, task.state) == ("kei@mizuki.example", "I moved", "redirected")
-    view = db.run(members.invite_referred_colleague, act, invitation_id=invitation.id)
+    view = db.run(invite_referred_colleague, act, invitation_id=invitation.id)
     assert (view.roles, view.authority, view.follows_id) == (invitation.roles, "", invitation.id)
-    assert db.read(members.list_invitations_needing_action, act) == ()
+    assert db.read(list_invitations_needing_action, act) == ()
     with pytest.raises(Conflict):
-        db.run(members.invite_referred_colleague, act, invitation_id=invitation.id)
+        db.run(invite_referred_colleague, act, invitation_id=invitation.id)
     accepted = accept(read_invitation_tokens(inbox)[-1], name="水城 圭")
-    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), act)
+    seat = db.read(lambda s, a: load_seat(s, accepted.seat_id), act)
     assert Role.signatory in seat.granted
     assert Role.signatory not in seat.roles  # The name came from the link's holder and is unverified.
 
@@ -180,15 +201,15 @@ def test_referral_and_declined_invitation_tasks_can_be_dismissed(mizuki, inbox):
     first, second = invite(mizuki), invite(mizuki, email="b@mizuki.example")
     links = read_invitation_tokens(inbox)
     redirect(links[0])
-    db.run(members.decline_invitation, anonymous(), token=links[1], reason="no")
+    db.run(decline_invitation, anonymous(), token=links[1], reason="no")
     act = staff()
-    assert {task.id for task in db.read(members.list_invitations_needing_action, act)} == {
+    assert {task.id for task in db.read(list_invitations_needing_action, act)} == {
         first.id,
         second.id,
     }
     for invitation in (first, second):
-        db.run(members.dismiss_invitation_answer, act, invitation_id=invitation.id)
-    assert db.read(members.list_invitations_needing_action, act) == ()
+        db.run(dismiss_invitation_answer, act, invitation_id=invitation.id)
+    assert db.read(list_invitations_needing_action, act) == ()
 
 
 @pytest.mark.variation
@@ -197,32 +218,28 @@ def test_referral_tasks_are_hidden_from_other_members_and_auditors(mizuki, inbox
     manager, other_manager = (make_actor(Role.manager, member_id=m.id, at=AT) for m in (mizuki, other))
     invitation = invite(mizuki)
     redirect(read_invitation_tokens(inbox)[-1])
-    assert [task.id for task in db.read(members.list_invitations_needing_action, manager)] == [invitation.id]
-    assert db.read(members.list_invitations_needing_action, other_manager) == ()
-    assert db.read(members.list_invitations_needing_action, make_actor(Role.auditor, at=AT)) == ()
+    assert [task.id for task in db.read(list_invitations_needing_action, manager)] == [invitation.id]
+    assert db.read(list_invitations_needing_action, other_manager) == ()
+    assert db.read(list_invitations_needing_action, make_actor(Role.auditor, at=AT)) == ()
     for use_case in (
-        members.invite_referred_colleague,
-        members.dismiss_invitation_answer,
-        members.get_invitation,
+        invite_referred_colleague,
+        dismiss_invitation_answer,
+        get_invitation,
     ):
         with pytest.raises(NotFound):
             db.run(use_case, other_manager, invitation_id=invitation.id)
     with pytest.raises(NotFound):
-        db.run(
-            members.correct_invitation_email, other_manager, invitation_id=invitation.id, email="x@b.example"
-        )
+        db.run(correct_invitation_email, other_manager, invitation_id=invitation.id, email="x@b.example")
     with pytest.raises(NotFound):
-        db.run(members.send_reminder, manager, invitation_id=invitation.id)
+        db.run(send_reminder, manager, invitation_id=invitation.id)
     with pytest.raises(Forbidden):
-        db.run(
-            members.dismiss_invitation_answer, make_actor(Role.auditor, at=AT), invitation_id=invitation.id
-        )
+        db.run(dismiss_invitation_answer, make_actor(Role.auditor, at=AT), invitation_id=invitation.id)
 
 
 @pytest.mark.variation
 def test_staff_invitation_tasks_are_shown_only_to_administrators(mizuki, inbox):
     db.run(
-        members.invite_person,
+        invite_person,
         system_actor(AT),
         email="a@alliance.example",
         name="",
@@ -230,8 +247,8 @@ def test_staff_invitation_tasks_are_shown_only_to_administrators(mizuki, inbox):
         member_id=None,
     )
     redirect(read_invitation_tokens(inbox)[-1])
-    assert len(db.read(members.list_invitations_needing_action, make_actor(Role.administrator, at=AT))) == 1
-    assert db.read(members.list_invitations_needing_action, make_actor(Role.case_manager, at=AT)) == ()
+    assert len(db.read(list_invitations_needing_action, make_actor(Role.administrator, at=AT))) == 1
+    assert db.read(list_invitations_needing_action, make_actor(Role.case_manager, at=AT)) == ()
 
 
 def test_manager_changing_invitation_address_drops_staff_verification(mizuki, inbox):
@@ -241,26 +258,24 @@ def test_manager_changing_invitation_address_drops_staff_verification(mizuki, in
     give_seat(manager, mizuki, Role.manager)
     act = make_actor(Role.manager, member_id=mizuki.id, person_id=manager.id, at=AT)
     with pytest.raises(Forbidden):
-        db.run(
-            members.correct_invitation_email, act, invitation_id=invitation.id, email="manager@mizuki.example"
-        )
-    db.run(members.correct_invitation_email, act, invitation_id=invitation.id, email="hidden@mizuki.example")
+        db.run(correct_invitation_email, act, invitation_id=invitation.id, email="manager@mizuki.example")
+    db.run(correct_invitation_email, act, invitation_id=invitation.id, email="hidden@mizuki.example")
     accepted = accept(read_invitation_tokens(inbox)[-1])
-    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), act)
+    seat = db.read(lambda s, a: load_seat(s, accepted.seat_id), act)
     assert Role.signatory not in seat.roles
 
 
 def test_staff_correcting_invitation_address_keeps_history_and_verification(mizuki, inbox):
     invitation = invite(mizuki, staff())
     view = db.run(
-        members.correct_invitation_email, staff(), invitation_id=invitation.id, email="right@mizuki.example"
+        correct_invitation_email, staff(), invitation_id=invitation.id, email="right@mizuki.example"
     )
-    history = db.read(members.get_invitation, staff(), invitation_id=view.id)
+    history = db.read(get_invitation, staff(), invitation_id=view.id)
     assert [(row.email, row.state) for row in history] == [
         ("right@mizuki.example", "pending"),
         ("aya@mizuki.example", "revoked"),
     ]
     assert len(read_invitation_tokens(inbox)) == 1  # The revoked link was never sent.
     accepted = accept(read_invitation_tokens(inbox)[-1])
-    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), staff())
+    seat = db.read(lambda s, a: load_seat(s, accepted.seat_id), staff())
     assert Role.signatory in seat.roles  # A correction by staff keeps their verification.

@@ -10,9 +10,17 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound, PortalError, ValidationError
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.login.service import sign_in
+from portal.identity.sessions import load_session
+from portal.members.invitations.answers import accept_invitation, decline_invitation
+from portal.members.invitations.service import (
+    create_first_administrator,
+    list_invitations,
+    resend_invitation,
+    revoke_invitation,
+)
 from portal.members.models import INVITATION_MOVES, Invitation, InvitationState
+from portal.members.seats.service import load_seat
 from portal.notifications.models import Message
 from tests.conftest import make_actor
 from tests.members.conftest import AT, PASSWORD, give_seat, make_member, make_person, read_invitation_tokens
@@ -38,14 +46,14 @@ def test_accepting_invitation_creates_seat_and_session(mizuki, inbox):
     assert len(token) >= 43  # 256 bits
     assert read_invitation(token) == invitation
     accepted = accept(token)
-    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), anonymous())
+    seat = db.read(lambda s, a: load_seat(s, accepted.seat_id), anonymous())
     assert (seat.roles, seat.title, seat.authority, seat.member_id) == (
         set(MEMBER_ROLES),
         {"ja": "法務部長"},
         "General Counsel",
         mizuki.id,
     )
-    view = db.read(lambda s, a: identity.load_session(s, accepted.entered.token, AT), anonymous())
+    view = db.read(lambda s, a: load_session(s, accepted.entered.token, AT), anonymous())
     assert (view.person_name, view.seat_id, view.email) == ("水城 彩", seat.id, "aya@mizuki.example")
     assert read_invitation(token).state == "accepted"
 
@@ -108,7 +116,7 @@ def test_invitation_expires_after_fourteen_days(mizuki, inbox):
     with pytest.raises(Conflict, match="expired"):
         accept(token, AT + timedelta(days=14))
     with pytest.raises(Conflict, match="expired"):
-        db.run(members.decline_invitation, anonymous(AT + timedelta(days=15)), token=token, reason="")
+        db.run(decline_invitation, anonymous(AT + timedelta(days=15)), token=token, reason="")
 
 
 @pytest.mark.both_databases
@@ -116,9 +124,7 @@ def test_resending_invitation_replaces_link_and_extends_expiry(mizuki, inbox):
     invitation = invite(mizuki)
     (first,) = read_invitation_tokens(inbox)
     later = AT + timedelta(days=20)
-    resent = db.run(
-        members.resend_invitation, make_actor(*STAFF_ROLES, at=later), invitation_id=invitation.id
-    )
+    resent = db.run(resend_invitation, make_actor(*STAFF_ROLES, at=later), invitation_id=invitation.id)
     assert (resent.sendings, resent.expires_at) == (2, later + timedelta(days=14))
     (second,) = set(read_invitation_tokens(inbox)) - {first}
     with pytest.raises(NotFound):
@@ -127,15 +133,13 @@ def test_resending_invitation_replaces_link_and_extends_expiry(mizuki, inbox):
         accept(first, later)
     accept(second, later)
     with pytest.raises(Conflict):
-        db.run(members.resend_invitation, make_actor(*STAFF_ROLES, at=later), invitation_id=invitation.id)
+        db.run(resend_invitation, make_actor(*STAFF_ROLES, at=later), invitation_id=invitation.id)
 
 
 def test_queued_email_with_replaced_or_revoked_link_is_not_sent(mizuki, inbox):
     first_invitation, second_invitation = invite(mizuki), invite(mizuki, email="b@mizuki.example")
-    db.run(members.resend_invitation, make_actor(*STAFF_ROLES, at=AT), invitation_id=first_invitation.id)
-    db.run(
-        members.revoke_invitation, make_actor(Role.case_manager, at=AT), invitation_id=second_invitation.id
-    )
+    db.run(resend_invitation, make_actor(*STAFF_ROLES, at=AT), invitation_id=first_invitation.id)
+    db.run(revoke_invitation, make_actor(Role.case_manager, at=AT), invitation_id=second_invitation.id)
     secrets = db.read(
         lambda s, a: [row.secret for row in s.scalars(select(Message).order_by(Message.id))], anonymous()
     )
@@ -148,15 +152,15 @@ def test_queued_email_with_replaced_or_revoked_link_is_not_sent(mizuki, inbox):
 def test_revoked_or_declined_invitation_cannot_be_accepted(mizuki, inbox):
     first_invitation, second_invitation = invite(mizuki), invite(mizuki, email="b@mizuki.example")
     first, second = read_invitation_tokens(inbox)
-    db.run(members.revoke_invitation, make_actor(Role.case_manager, at=AT), invitation_id=first_invitation.id)
-    db.run(members.decline_invitation, anonymous(), token=second, reason="Ask 山田 instead")
+    db.run(revoke_invitation, make_actor(Role.case_manager, at=AT), invitation_id=first_invitation.id)
+    db.run(decline_invitation, anonymous(), token=second, reason="Ask 山田 instead")
     for token in (first, second):
         with pytest.raises(Conflict, match="revoked"):
             accept(token)
     assert read_invitation(second).reason == "Ask 山田 instead"
     with pytest.raises(Conflict):
         db.run(
-            members.revoke_invitation,
+            revoke_invitation,
             make_actor(Role.case_manager, at=AT),
             invitation_id=second_invitation.id,
         )
@@ -199,10 +203,10 @@ def test_invitation_for_existing_account_requires_owner_to_sign_in(mizuki, inbox
         accept(token)
     other = make_person("ken@x.example")
     with pytest.raises(Conflict, match="for a different account"):
-        db.run(members.accept_invitation, make_actor(person_id=other.id, at=AT), token=token)
-    accepted = db.run(members.accept_invitation, make_actor(person_id=owner.id, at=AT), token=token)
+        db.run(accept_invitation, make_actor(person_id=other.id, at=AT), token=token)
+    accepted = db.run(accept_invitation, make_actor(person_id=owner.id, at=AT), token=token)
     assert (accepted.person_id, accepted.entered) == (owner.id, None)
-    assert identity.sign_in(anonymous(), email=owner.email, password="seven crows above the harbour")
+    assert sign_in(anonymous(), email=owner.email, password="seven crows above the harbour")
 
 
 def test_signed_in_user_cannot_create_account_from_anothers_invitation(mizuki, inbox):
@@ -211,7 +215,7 @@ def test_signed_in_user_cannot_create_account_from_anothers_invitation(mizuki, i
     (token,) = read_invitation_tokens(inbox)
     with pytest.raises(Conflict, match="for a different account"):
         db.run(
-            members.accept_invitation,
+            accept_invitation,
             make_actor(person_id=other.id, at=AT),
             token=token,
             name="x",
@@ -224,7 +228,7 @@ def test_signatory_invited_by_manager_is_unverified(mizuki, inbox):
     give_seat(manager, mizuki, Role.manager)
     invite(mizuki, make_actor(Role.manager, member_id=mizuki.id, person_id=manager.id, at=AT))
     accepted = accept(read_invitation_tokens(inbox)[0])
-    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), anonymous())
+    seat = db.read(lambda s, a: load_seat(s, accepted.seat_id), anonymous())
     assert seat.unverified
     assert Role.signatory not in seat.roles
 
@@ -250,11 +254,11 @@ def test_invitation_permissions_are_limited_by_role_and_member(mizuki, inbox):
     with pytest.raises(Conflict):
         invite(mizuki, roles=[Role.administrator])
     invitation = invite(other)
-    for use_case in (members.resend_invitation, members.revoke_invitation):
+    for use_case in (resend_invitation, revoke_invitation):
         with pytest.raises(NotFound):
             db.run(use_case, manager, invitation_id=invitation.id)
     with pytest.raises(NotFound):
-        db.read(members.list_invitations, manager, member_id=other.id)
+        db.read(list_invitations, manager, member_id=other.id)
 
 
 @pytest.mark.parametrize(
@@ -278,7 +282,7 @@ def test_already_invited_or_seated_address_cannot_be_invited_again(mizuki, inbox
     with pytest.raises(Conflict, match="has already been invited"):
         invite(mizuki, email="AYA@mizuki.example")
     invite(make_member("b", "B", "", ""))  # Another member can invite the same address.
-    db.run(members.revoke_invitation, make_actor(Role.case_manager, at=AT), invitation_id=invitation.id)
+    db.run(revoke_invitation, make_actor(Role.case_manager, at=AT), invitation_id=invitation.id)
     invite(mizuki)
     accept(read_invitation_tokens(inbox)[-1])
     with pytest.raises(Conflict, match="already has access"):
@@ -290,21 +294,21 @@ def test_already_invited_or_seated_address_cannot_be_invited_again(mizuki, inbox
 def test_invitation_list_shows_email_delivery_state(mizuki, inbox):
     invite(mizuki)
     act = make_actor(Role.case_manager, at=AT)
-    assert db.read(members.list_invitations, act, member_id=mizuki.id)[0].message_state == "queued"
+    assert db.read(list_invitations, act, member_id=mizuki.id)[0].message_state == "queued"
     read_invitation_tokens(inbox)
-    assert db.read(members.list_invitations, act, member_id=mizuki.id)[0].message_state == "sent"
+    assert db.read(list_invitations, act, member_id=mizuki.id)[0].message_state == "sent"
 
 
 @pytest.mark.both_databases
 def test_only_newest_command_line_invitation_creates_first_administrator(database, inbox):
     replaced_token = db.run(
-        members.create_first_administrator,
+        create_first_administrator,
         system_actor(AT),
         email="sakura@alliance.example",
         name="雲野 さくら",
     )
     token = db.run(
-        members.create_first_administrator,
+        create_first_administrator,
         system_actor(AT),
         email="sakura@alliance.example",
         name="雲野 さくら",
@@ -312,13 +316,13 @@ def test_only_newest_command_line_invitation_creates_first_administrator(databas
     with pytest.raises(Conflict):
         accept(replaced_token)
     accepted = accept(token, name="雲野 さくら")
-    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), anonymous())
+    seat = db.read(lambda s, a: load_seat(s, accepted.seat_id), anonymous())
     assert (seat.member_id, seat.roles) == (None, {Role.administrator, Role.case_manager})
     with pytest.raises(Conflict):
-        db.run(members.create_first_administrator, system_actor(AT), email="b@alliance.example", name="B")
+        db.run(create_first_administrator, system_actor(AT), email="b@alliance.example", name="B")
     with pytest.raises(NotFound):
         db.run(
-            members.create_first_administrator,
+            create_first_administrator,
             make_actor(Role.administrator, at=AT),
             email="b@alliance.example",
             name="B",

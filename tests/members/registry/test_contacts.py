@@ -4,7 +4,9 @@ import pytest
 
 from portal import db
 from portal.core.permissions import Role
-from portal.members import service as members
+from portal.members.registry.export import write_members_csv
+from portal.members.registry.importer import plan_import
+from portal.members.registry.service import list_members
 from portal.members.registry.spreadsheet import read_members_csv
 from portal.table_imports.tables.choices import ImportChoices
 from portal.table_imports.tables.headings import normalize_header
@@ -79,11 +81,11 @@ def test_second_person_and_missing_company_are_reported():
 )
 def test_second_import_updates_the_member_without_mixing_people(database, text, expected):
     for data in ("slug,name_en,name_ja\no,Otter,かわうそ映画", SHEET, text):
-        plan = db.read(members.plan_import, STAFF, data=data)
+        plan = db.read(plan_import, STAFF, data=data)
         db.run(import_members, STAFF, data=data, shown=plan.digest)
-    (member,) = db.read(members.list_members, STAFF)
+    (member,) = db.read(list_members, STAFF)
     assert get_contact(member) == expected
-    assert get_contact(read_members_csv(members.write_members_csv([member])).rows[0]) == expected
+    assert get_contact(read_members_csv(write_members_csv([member])).rows[0]) == expected
 
 
 @pytest.mark.parametrize(

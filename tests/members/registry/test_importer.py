@@ -5,7 +5,10 @@ import pytest
 from portal import db
 from portal.core.errors import StaleDataError, ValidationError
 from portal.core.permissions import Role
-from portal.members import service as members
+from portal.members.registry.export import write_members_csv
+from portal.members.registry.importer import plan_import
+from portal.members.registry.service import create_member, list_members
+from portal.members.registry.validation import MemberRow
 from tests.conftest import make_actor
 from tests.support.member_import import import_members
 
@@ -17,7 +20,7 @@ EXISTING_CSV = f"code,name,category,country,weight,corporate number\na,Aoba,film
 
 
 def plan(text: str):
-    return db.read(members.plan_import, STAFF, data=text.encode())
+    return db.read(plan_import, STAFF, data=text.encode())
 
 
 def run_import(text: str, shown: str | None = None):
@@ -35,7 +38,7 @@ def test_member_import_changes_only_columns_in_file(database):
     assert [member.names["en"] for member in preview.absent] == ["@Cocoa"]
     changed, _new = run_import(text, preview.digest)
     assert (changed.names["en"], changed.country, changed.weight) == ("Aoba Pictures", "US", 3)
-    exported = members.write_members_csv(db.read(members.list_members, STAFF)).decode()
+    exported = write_members_csv(db.read(list_members, STAFF)).decode()
     assert [line.outcome for line in plan(exported).lines] == ["same"] * 4
 
 
@@ -94,5 +97,5 @@ def test_member_import_moves_japanese_name_out_of_english_field(database):
 
 
 def test_member_import_matches_code_stored_in_full_width(database):
-    db.run(members.create_member, STAFF, row=members.MemberRow({"en": "Aoba"}, slug="０７"))
+    db.run(create_member, STAFF, row=MemberRow({"en": "Aoba"}, slug="０７"))
     assert plan("code,name\n０７,Aoba\n").lines[0].outcome == "same"

@@ -11,16 +11,20 @@ from portal import db
 from portal.core.errors import StaleDataError, ValidationError
 from portal.core.permissions import Role
 from portal.jobs.models import Job
-from portal.members import service as members
 from portal.members.models import EndedAccess
 from portal.members.people import service as people
 from portal.members.people.colleagues import CompanyPerson, list_colleagues
 from portal.members.people.signers import appoint_signer, find_company_signer
+from portal.members.registry import service as registry
 from portal.members.registry.applying import store_review
+from portal.members.registry.export import write_members_csv
 from portal.members.registry.importer import plan_import
 from portal.members.registry.membership import set_has_left
-from portal.members.registry.review import Decisions, review_import
+from portal.members.registry.review import review_import
+from portal.members.registry.review_companies import Decisions
+from portal.members.registry.service import create_member, edit_member
 from portal.members.registry.spreadsheet import read_members_csv
+from portal.members.registry.validation import MemberRow
 from portal.table_imports.tables.choices import ImportChoices
 from tests.conftest import make_actor
 from tests.support.member_import import import_members
@@ -51,7 +55,7 @@ def load(text, shown=None, **decisions):
 
 
 def list_members():
-    return {member.names["en"]: member for member in db.read(members.list_members, STAFF)}
+    return {member.names["en"]: member for member in db.read(registry.list_members, STAFF)}
 
 
 def otter_people():
@@ -67,8 +71,8 @@ def otter_people():
 
 def rename_otter(name):
     member = list_members()["Otter Films Ltd"]
-    row = replace(members.MemberRow.from_view(member), names={"en": name})
-    db.run(members.edit_member, STAFF, member_id=member.id, row=row, shown=member.digest)
+    row = replace(MemberRow.from_view(member), names={"en": name})
+    db.run(edit_member, STAFF, member_id=member.id, row=row, shown=member.digest)
 
 
 COMPANIES = ("Alder", "Birch", "Press A", "Press B")
@@ -86,7 +90,7 @@ def test_shuffled_renumbered_and_respelled_sheet_changes_no_identity(heading, ro
     def identities():
         return {
             one.id: (one.names["en"].replace(",", "").rpartition(" ")[0], one.contact_email)
-            for one in db.read(members.list_members, STAFF)
+            for one in db.read(registry.list_members, STAFF)
         }
 
     def address(name):
@@ -120,7 +124,7 @@ def test_program_cannot_give_a_member_the_name_of_another():
             import_members,
             STAFF,
             data=data,
-            shown=db.read(members.plan_import, STAFF, data=data).digest,
+            shown=db.read(plan_import, STAFF, data=data).digest,
         )
 
 
@@ -151,7 +155,7 @@ def test_former_name_finds_the_member_unless_it_is_a_current_name():
     load(OTTER)
     rename_otter("Lutra Ltd")
     assert load(OTTER) == 0
-    other = db.run(members.create_member, STAFF, row=members.MemberRow({"en": "Otter Films Ltd"}))
+    other = db.run(create_member, STAFF, row=MemberRow({"en": "Otter Films Ltd"}))
     assert preview(OTTER).companies[0].member.id == other.id
 
 
@@ -193,7 +197,7 @@ def test_job_title_is_read(heading):
 
 
 def test_line_of_recipients_asks_for_companies():
-    (problem,) = members.read_members_csv(f"Ida Voss <{IDA}>; Bo Li <{BO}>").problems
+    (problem,) = read_members_csv(f"Ida Voss <{IDA}>; Bo Li <{BO}>").problems
     assert "starts with their company" in problem.sentence.render("en")
 
 
@@ -274,12 +278,12 @@ def test_new_name_with_the_same_code_and_address_renames_the_member():
 
 def test_export_changes_nothing_and_its_colleagues_are_read():
     for name in ("Otter Films Ltd", "OTTER FILMS LTD"):
-        row = members.MemberRow({"en": name}, contact_email=IDA, contact_name="Ms Ida Voss")
-        db.run(members.create_member, STAFF, row=row)
-    listed = db.read(members.list_members, STAFF)
+        row = MemberRow({"en": name}, contact_email=IDA, contact_name="Ms Ida Voss")
+        db.run(create_member, STAFF, row=row)
+    listed = db.read(registry.list_members, STAFF)
     colleagues = [[CompanyPerson(BO, "", "CFO", "ja"), CompanyPerson("cy@otter.example", "Cy Do")], []]
-    text = members.write_members_csv(listed, colleagues=colleagues).decode()
-    assert [line.outcome for line in db.read(members.plan_import, STAFF, data=text).lines] == [
+    text = write_members_csv(listed, colleagues=colleagues).decode()
+    assert [line.outcome for line in db.read(plan_import, STAFF, data=text).lines] == [
         "changed",
         "same",
     ]
@@ -299,7 +303,7 @@ def test_contact_is_the_person_whose_address_is_given():
     load(
         f"名前（通称）,正式名称,営業担当者名,営業担当者メールアドレス\n青葉書房,株式会社青葉書房,鈴木 花子,{IDA}\n"
     )
-    assert [member.contact_name for member in db.read(members.list_members, STAFF)] == ["鈴木 花子"]
+    assert [member.contact_name for member in db.read(registry.list_members, STAFF)] == ["鈴木 花子"]
 
 
 @pytest.mark.variation
@@ -321,7 +325,7 @@ def test_page_ignores_row_numbers_unless_they_are_the_stored_codes():
         import_members,
         STAFF,
         data=text.encode(),
-        shown=db.read(members.plan_import, STAFF, data=text.encode()).digest,
+        shown=db.read(plan_import, STAFF, data=text.encode()).digest,
     )
     assert preview(text.replace("Cedar", "Elm")).companies[1].member == list_members()["Cedar Ltd"]
     assert preview("ID,Company\n1,Birch Ltd\n2,Box Ltd\n3,Cedar Ltd").report.fields == (None, "name_en")
@@ -345,7 +349,7 @@ def appoint_al(*, copy_contact=False, email=AL):
 def test_unchanged_sheet_or_export_keeps_the_appointee(options):
     member_id = appoint_al(**options)
     signer, before = db.fetch(find_company_signer, member_id), otter_people()
-    export = members.write_members_csv(
+    export = write_members_csv(
         list_members().values(), colleagues=list(db.fetch(list_colleagues).values()), signers=[signer]
     ).decode()
     assert export.endswith(f"Al Roy,{signer.email}\r\n")
@@ -354,7 +358,7 @@ def test_unchanged_sheet_or_export_keeps_the_appointee(options):
         (company,) = review.companies
         assert (company.outcome, company.notes, company.people.signer) == ("same", (), signer)
         assert text != export or not review.report.notices
-        assert db.read(members.plan_import, STAFF, data=text).lines[0].outcome == "same"
+        assert db.read(plan_import, STAFF, data=text).lines[0].outcome == "same"
     assert load(f"{HEAD},Sector\nOtter Films Ltd,Ida Voss,{IDA},film") == 1
     assert (db.fetch(find_company_signer, member_id), otter_people()) == (signer, before)
 
@@ -425,7 +429,7 @@ def describe_registry(session):
             find_company_signer(session, one.id),
             set(colleagues.get(one.id, ())),
         )
-        for one in members.list_members(session, STAFF)
+        for one in registry.list_members(session, STAFF)
     }
 
 
@@ -548,7 +552,7 @@ def test_nobody_loses_access_or_is_renamed_or_sent_a_letter_without_a_yes(databa
                     assert {one.email for one in copied} <= {
                         one.email for one in (new_signer, *new_copied) if one
                     }
-            for member in members.list_members(session, STAFF) if appoints and data is first else ():
+            for member in registry.list_members(session, STAFF) if appoints and data is first else ():
                 appoint_signer(session, STAFF, member.id, list_colleagues(session)[member.id][0])
 
 

@@ -7,8 +7,19 @@ from portal.audit import log
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.permissions import Role
-from portal.members import service as members
 from portal.members.dto import original_language
+from portal.members.registry.service import (
+    create_member,
+    edit_member,
+    get_association,
+    get_member,
+    list_member_categories,
+    list_members,
+    member_names,
+    roll_members,
+    set_association,
+)
+from portal.members.registry.validation import member_row
 from tests.conftest import make_actor
 from tests.members.conftest import ASSOCIATION, AT, make_member
 from tests.support.member_import import import_members
@@ -18,7 +29,7 @@ STAFF = make_actor(Role.case_manager, Role.administrator, at=AT)
 
 def test_member_edit_is_saved_and_logged_and_stale_edit_is_rejected(database):
     view = make_member()
-    row = members.member_row(
+    row = member_row(
         {
             "slug": "mizuki",
             "name_en": "Mizuki Inc.",
@@ -29,10 +40,10 @@ def test_member_edit_is_saved_and_logged_and_stale_edit_is_rejected(database):
         },
         weight=3,
     )
-    changed = db.run(members.edit_member, STAFF, member_id=view.id, row=row, shown=view.digest)
+    changed = db.run(edit_member, STAFF, member_id=view.id, row=row, shown=view.digest)
     assert (changed.names["ja"], changed.reading, changed.weight) == ("水城株式会社", "ミズキ", 3)
     with pytest.raises(StaleDataError):
-        db.run(members.edit_member, STAFF, member_id=view.id, row=row, shown=view.digest)
+        db.run(edit_member, STAFF, member_id=view.id, row=row, shown=view.digest)
     kinds = [entry.kind for entry in db.read(log.list_log_entries, make_actor(Role.auditor))]
     assert kinds == ["members:member:edited", "members:member:entered"]
 
@@ -73,14 +84,14 @@ def test_member_needs_valid_country_but_no_reading_or_category(database):
 def test_member_search_ignores_case_width_and_script_and_escapes_wildcards(database, search, expected_count):
     make_member()
     make_member("eclair", "Studio Éclair SAS", "", "", "animation", country="FR")
-    assert len(db.read(members.list_members, STAFF, search=search)) == expected_count
+    assert len(db.read(list_members, STAFF, search=search)) == expected_count
 
 
 def test_member_categories_are_listed_and_filter_members(database):
     make_member()
     make_member("b", "B", "", "", "film")
-    assert db.read(members.list_member_categories, STAFF) == ("film", "music")
-    assert [view.slug for view in db.read(members.list_members, STAFF, category="film")] == ["b"]
+    assert db.read(list_member_categories, STAFF) == ("film", "music")
+    assert [view.slug for view in db.read(list_members, STAFF, category="film")] == ["b"]
 
 
 CSV = (
@@ -101,24 +112,24 @@ def test_member_import_with_invalid_row_creates_nothing(database):
     with pytest.raises(ValidationError) as caught:
         db.run(import_members, STAFF, data=(CSV + "c,,,,film,US,\n").encode())
     assert caught.value.problems[0].where == "line 4, column name_en"
-    assert db.read(members.list_members, STAFF) == ()
+    assert db.read(list_members, STAFF) == ()
 
 
 def test_manager_reads_only_own_member_and_auditor_cannot_create_members(database):
     member, other = make_member(), make_member("b", "B", "", "")
     manager = make_actor(Role.manager, Role.signatory, member_id=member.id, at=AT)
-    assert db.read(members.get_member, manager, member_id=member.id).id == member.id
+    assert db.read(get_member, manager, member_id=member.id).id == member.id
     with pytest.raises(NotFound):
-        db.read(members.get_member, manager, member_id=other.id)
+        db.read(get_member, manager, member_id=other.id)
     with pytest.raises(Forbidden):
-        db.read(members.list_members, manager)
+        db.read(list_members, manager)
     with pytest.raises(Forbidden):
         db.run(import_members, manager, data=CSV.encode())
     with pytest.raises(Forbidden):
         db.run(
-            members.create_member,
+            create_member,
             make_actor(Role.auditor),
-            row=members.member_row({"name_en": "X", "category": "x"}),
+            row=member_row({"name_en": "X", "category": "x"}),
         )
 
 
@@ -129,14 +140,14 @@ def test_roll_members_are_returned_in_requested_order(database):
             "n", "Northlight Pictures Ltd", "ノースライト・ピクチャーズ", "ノースライト", "film", country="GB"
         ),
     )
-    roll = db.read(lambda session, act: members.roll_members(session, [second.id, first.id]), STAFF)
+    roll = db.read(lambda session, act: roll_members(session, [second.id, first.id]), STAFF)
     assert [(row.member_id, row.language, row.weight) for row in roll] == [
         (second.id, "en", 1),
         (first.id, "ja", 1),
     ]
     with pytest.raises(NotFound):
-        db.read(lambda session, act: members.roll_members(session, ["x" * 32]), STAFF)
-    names = db.read(lambda session, act: members.member_names(session, [first.id, "unknown"]), STAFF)
+        db.read(lambda session, act: roll_members(session, ["x" * 32]), STAFF)
+    names = db.read(lambda session, act: member_names(session, [first.id, "unknown"]), STAFF)
     assert names == {first.id: first.names}
 
 
@@ -156,19 +167,19 @@ def test_original_name_language_depends_on_country_and_available_names(names, co
 
 def test_association_update_rejects_stale_invalid_and_unauthorized_changes(database):
     with pytest.raises(NotFound):
-        db.read(lambda session, act: members.get_association(session), STAFF)
-    first = db.run(members.set_association, STAFF, **ASSOCIATION)
-    assert db.read(lambda session, act: members.get_association(session), STAFF) == first
-    updated = db.run(members.set_association, STAFF, **{**ASSOCIATION, "code": "NEW"}, shown=first.digest)
+        db.read(lambda session, act: get_association(session), STAFF)
+    first = db.run(set_association, STAFF, **ASSOCIATION)
+    assert db.read(lambda session, act: get_association(session), STAFF) == first
+    updated = db.run(set_association, STAFF, **{**ASSOCIATION, "code": "NEW"}, shown=first.digest)
     assert updated.code == "NEW"
     with pytest.raises(StaleDataError):
-        db.run(members.set_association, STAFF, **ASSOCIATION, shown=first.digest)
+        db.run(set_association, STAFF, **ASSOCIATION, shown=first.digest)
     with pytest.raises(ValidationError) as caught:
         db.run(
-            members.set_association,
+            set_association,
             system_actor(AT),
             **{**ASSOCIATION, "code": "f c", "contact": "no", "names": {}, "order_rule": "x"},
         )
     assert {problem.where for problem in caught.value.problems} == {"code", "contact", "names", "order_rule"}
     with pytest.raises(Forbidden):
-        db.run(members.set_association, make_actor(Role.officer), **ASSOCIATION)
+        db.run(set_association, make_actor(Role.officer), **ASSOCIATION)

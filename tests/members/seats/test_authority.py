@@ -6,8 +6,13 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Forbidden, ValidationError
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import edit_account
+from portal.members.invitations.answers import accept_invitation
+from portal.members.invitations.service import invite_person, resend_invitation, revoke_invitation
+from portal.members.registry.service import set_association
+from portal.members.seats import service as seats_service
+from portal.members.seats.authority import list_pending_claims
+from portal.members.seats.service import end_seat, grant_roles, list_active_seats, seat_for_session
 from tests.conftest import make_actor
 from tests.members.conftest import (
     ASSOCIATION,
@@ -23,12 +28,12 @@ from tests.support.scenarios.renames import run_jobs
 
 
 def load_seat(seat_id):
-    return db.read(lambda s, _a: members.load_seat(s, seat_id), system_actor(AT))
+    return db.read(lambda s, _a: seats_service.load_seat(s, seat_id), system_actor(AT))
 
 
 def rename(person, name):
     act = make_actor(person_id=person.id, at=AT)
-    return db.run(identity.edit_account, act, name=name, language="ja")
+    return db.run(edit_account, act, name=name, language="ja")
 
 
 def actor_for(person, *roles):
@@ -51,21 +56,21 @@ def test_case_manager_cannot_manage_staff_seats(database, role):
     seat = give_seat(make_person(), None, role)
     act = actor_for(make_person("c@alliance.example"), Role.case_manager)
     for use_case, values in (
-        (members.end_seat, {}),
-        (members.grant_roles, {"roles": [role]}),
-        (members.grant_roles, {"roles": [role], "title": {"en": "President"}}),
+        (end_seat, {}),
+        (grant_roles, {"roles": [role]}),
+        (grant_roles, {"roles": [role], "title": {"en": "President"}}),
     ):
         with pytest.raises(Forbidden):
             db.run(use_case, act, seat_id=seat.id, **values)
     administrator = actor_for(make_person("a@alliance.example"), Role.administrator)
-    db.run(members.end_seat, administrator, seat_id=seat.id)
+    db.run(end_seat, administrator, seat_id=seat.id)
     assert load_seat(seat.id).ended_at == AT
 
 
 def test_case_manager_cannot_resend_or_revoke_staff_invitations(database, inbox):
-    db.run(members.set_association, system_actor(AT), **ASSOCIATION)
+    db.run(set_association, system_actor(AT), **ASSOCIATION)
     invitation = db.run(
-        members.invite_person,
+        invite_person,
         system_actor(AT),
         email="o@alliance.example",
         name="",
@@ -73,12 +78,12 @@ def test_case_manager_cannot_resend_or_revoke_staff_invitations(database, inbox)
         member_id=None,
     )
     act = actor_for(make_person("c@alliance.example"), Role.case_manager)
-    for use_case in (members.resend_invitation, members.revoke_invitation):
+    for use_case in (resend_invitation, revoke_invitation):
         with pytest.raises(Forbidden):
             db.run(use_case, act, invitation_id=invitation.id)
     administrator = actor_for(make_person("a@alliance.example"), Role.administrator)
-    assert db.run(members.resend_invitation, administrator, invitation_id=invitation.id).sendings == 2
-    db.run(members.revoke_invitation, administrator, invitation_id=invitation.id)
+    assert db.run(resend_invitation, administrator, invitation_id=invitation.id).sendings == 2
+    db.run(revoke_invitation, administrator, invitation_id=invitation.id)
 
 
 # --- basis of authority ---------------------------------------------------------------------------
@@ -104,18 +109,16 @@ def test_renamed_signatory_loses_role_until_verified_again(database, inbox):
     renamed = load_seat(seat.id)
     assert renamed.unverified
     assert renamed.roles == {Role.viewer}
-    session_seat, _ = db.read(lambda s, _a: members.seat_for_session(s, person.id, seat.id), system_actor(AT))
+    session_seat, _ = db.read(lambda s, _a: seat_for_session(s, person.id, seat.id), system_actor(AT))
     assert session_seat.roles == {Role.viewer}
-    assert (
-        db.read(lambda s, _a: members.list_active_seats(s, member.id, Role.signatory), system_actor(AT)) == ()
-    )
+    assert db.read(lambda s, _a: list_active_seats(s, member.id, Role.signatory), system_actor(AT)) == ()
     manager = make_actor(Role.manager, member_id=member.id, person_id=make_person("b@x.example").id, at=AT)
     staff = actor_for(make_person("s@alliance.example", "局"), Role.case_manager)
     verified = make_verified_claim(seat, manager, staff).seat
     assert (verified.roles, verified.verified_name) == ({Role.signatory, Role.viewer}, "Somebody Else")
     rename(person, "Samuel Reed")
     run_jobs(AT)
-    (claim,) = db.read(members.list_pending_claims, staff)
+    (claim,) = db.read(list_pending_claims, staff)
     assert (claim.basis, len(claim.evidence)) == (verified.standing.basis, 1)
 
 
@@ -130,7 +133,7 @@ def test_renamed_officer_loses_role_until_name_is_restored(database):
 
 def test_signatory_accepting_under_different_name_is_unverified(database, inbox):
     """Staff verified the name in the invitation, not the name that the invitee enters."""
-    db.run(members.set_association, system_actor(AT), **ASSOCIATION)
+    db.run(set_association, system_actor(AT), **ASSOCIATION)
     member = make_member()
     staff = actor_for(make_person("s@alliance.example"), Role.case_manager)
     seats = {}
@@ -140,7 +143,7 @@ def test_signatory_accepting_under_different_name_is_unverified(database, inbox)
         ("c@x.example", "", "水城 彩"),
     ):
         db.run(
-            members.invite_person,
+            invite_person,
             staff,
             email=address,
             name=invited_name,
@@ -152,7 +155,7 @@ def test_signatory_accepting_under_different_name_is_unverified(database, inbox)
         from dataclasses import replace
 
         accepted = db.run(
-            members.accept_invitation,
+            accept_invitation,
             replace(anonymous, person_id=None),
             token=read_invitation_tokens(inbox)[-1],
             name=typed_name,

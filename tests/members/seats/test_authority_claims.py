@@ -19,11 +19,31 @@ from portal.core.errors import (
 )
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
-from portal.identity import service as identity
-from portal.members import service as members
-from portal.members.authority_rules import MAX_FILES
+from portal.identity.people.service import edit_account
+from portal.identity.sessions import load_session
+from portal.members.authority_rules import MAX_FILES, AuthorityKind
+from portal.members.dto import ClaimView
+from portal.members.invitations.answers import accept_invitation
+from portal.members.invitations.service import invite_person
 from portal.members.models import Authority, AuthorityFile
-from portal.members.seats.authority import OWN_AUTHORITY_MESSAGE
+from portal.members.registry.service import set_association
+from portal.members.seats import service as seats
+from portal.members.seats.authority import (
+    OWN_AUTHORITY_MESSAGE,
+    EvidenceUpload,
+    add_evidence,
+    ask_about_authority,
+    claim_authority,
+    get_claim,
+    list_pending_claims,
+    list_seat_claims,
+    read_evidence,
+    refuse_authority,
+    verify_authority,
+    withdraw_authority,
+)
+from portal.members.seats.authority_emails import has_expiring_authority, send_expiry_warnings
+from portal.members.seats.service import end_seat, grant_roles, list_active_seats
 from portal.notifications.models import Message
 from tests.conftest import make_actor
 from tests.members.conftest import (
@@ -68,7 +88,7 @@ class World:
         self.colleague = actor_for(self.second, Role.case_manager)
 
     def load_seat(self, seat=None, at=AT):
-        return db.read(lambda s, _a: members.load_seat(s, (seat or self.seat).id), system_actor(at))
+        return db.read(lambda s, _a: seats.load_seat(s, (seat or self.seat).id), system_actor(at))
 
 
 @pytest.fixture
@@ -77,15 +97,15 @@ def world(database, inbox):
 
 
 def withdraw(act, view, reason="The power was revoked."):
-    return db.run(members.withdraw_authority, act, claim_id=view.id, reason=reason)
+    return db.run(withdraw_authority, act, claim_id=view.id, reason=reason)
 
 
 def refuse(act, view, reason="The extract is of another company."):
-    return db.run(members.refuse_authority, act, claim_id=view.id, shown=view.digest, reason=reason)
+    return db.run(refuse_authority, act, claim_id=view.id, shown=view.digest, reason=reason)
 
 
 def reload_claim(act, view):
-    return db.read(members.get_claim, act, claim_id=view.id)
+    return db.read(get_claim, act, claim_id=view.id)
 
 
 # --- normal flow ---------------------------------------------------------------------------------
@@ -95,7 +115,7 @@ def test_signatory_role_starts_on_verification_and_ends_on_withdrawal(world):
     pending = submit_claim(world.manager, world.seat)
     assert (pending.state, pending.seat.roles) == ("claimed", {Role.viewer})
     assert [file.name for file in pending.evidence] == ["poa.pdf"]
-    assert [claim.id for claim in db.read(members.list_pending_claims, world.staff)] == [pending.id]
+    assert [claim.id for claim in db.read(list_pending_claims, world.staff)] == [pending.id]
     verified = verify_claim(world.staff, pending)
     assert (verified.state, verified.verified_name, verified.verified_by_name) == (
         "verified",
@@ -103,7 +123,7 @@ def test_signatory_role_starts_on_verification_and_ends_on_withdrawal(world):
         "雲野 さくら",
     )
     assert verified.seat.roles == {Role.viewer, Role.signatory}
-    assert db.read(members.list_pending_claims, world.staff) == ()
+    assert db.read(list_pending_claims, world.staff) == ()
     ended = withdraw(world.manager, verified)
     assert (ended.state, ended.closed_by_name, ended.reason) == (
         "withdrawn",
@@ -118,7 +138,7 @@ def test_signatory_role_starts_on_verification_and_ends_on_withdrawal(world):
         Role.viewer,
         Role.signatory,
     }
-    assert len(db.read(members.list_seat_claims, world.staff, seat_id=world.seat.id)) == 2
+    assert len(db.read(list_seat_claims, world.staff, seat_id=world.seat.id)) == 2
 
 
 @pytest.mark.variation
@@ -139,11 +159,11 @@ def test_claim_notifies_staff_and_decisions_notify_claimant_and_signatory(world)
 
 def test_claim_accepts_questions_and_evidence_only_until_decided(world):
     claim = submit_claim(world.manager, world.seat)
-    queried = db.run(members.ask_about_authority, world.staff, claim_id=claim.id, question="Who signed it?")
+    queried = db.run(ask_about_authority, world.staff, claim_id=claim.id, question="Who signed it?")
     assert (queried.state, queried.question) == ("claimed", "Who signed it?")
-    scan = members.EvidenceUpload("scan.png", png())
+    scan = EvidenceUpload("scan.png", png())
     answered = db.run(
-        members.add_evidence,
+        add_evidence,
         world.manager,
         claim_id=claim.id,
         answer="The director.",
@@ -159,10 +179,8 @@ def test_claim_accepts_questions_and_evidence_only_until_decided(world):
         verify_claim(world.staff, claim)
     assert verify_claim(world.staff, answered).state == "verified"
     for late_action in (
-        lambda: db.run(members.ask_about_authority, world.staff, claim_id=claim.id, question="More?"),
-        lambda: db.run(
-            members.add_evidence, world.manager, claim_id=claim.id, answer="x", uploads=[], files=STORE
-        ),
+        lambda: db.run(ask_about_authority, world.staff, claim_id=claim.id, question="More?"),
+        lambda: db.run(add_evidence, world.manager, claim_id=claim.id, answer="x", uploads=[], files=STORE),
     ):
         with pytest.raises(Conflict):
             late_action()
@@ -189,7 +207,7 @@ def test_claim_by_staff_must_be_verified_by_another_staff_user(world):
 def test_officer_claim_needs_administrator_and_different_verifier(world):
     person = make_person("o@alliance.example", "会長 次郎")
     seat = give_seat(person, None, Role.auditor)
-    basis = {"kind": members.AuthorityKind.office, "words": "President", "document_date": None}
+    basis = {"kind": AuthorityKind.office, "words": "President", "document_date": None}
     with pytest.raises(Forbidden):
         submit_claim(world.colleague, seat, **basis)
     claim = submit_claim(world.staff, seat, **basis)
@@ -230,7 +248,7 @@ def test_manager_cannot_claim_authority_for_account_with_same_name(world):
 
 def test_claim_for_invitee_with_claimants_name_cannot_be_verified(world):
     db.run(
-        members.set_association,
+        set_association,
         system_actor(AT),
         names={"en": "Fictional Content Alliance"},
         code="FCA",
@@ -240,7 +258,7 @@ def test_claim_for_invitee_with_claimants_name_cannot_be_verified(world):
     from tests.members.conftest import PASSWORD
 
     db.run(
-        members.invite_person,
+        invite_person,
         world.manager,
         email="ichiro@private.example",
         name="",
@@ -250,10 +268,10 @@ def test_claim_for_invitee_with_claimants_name_cannot_be_verified(world):
     )
     token = _newest_token()
     anonymous = replace(make_actor(at=AT), person_id=None)
-    accepted = db.run(members.accept_invitation, anonymous, token=token, name="社長 一郎", password=PASSWORD)
-    seat = db.read(lambda s, _a: members.load_seat(s, accepted.seat_id), system_actor(AT))
+    accepted = db.run(accept_invitation, anonymous, token=token, name="社長 一郎", password=PASSWORD)
+    seat = db.read(lambda s, _a: seats.load_seat(s, accepted.seat_id), system_actor(AT))
     assert (seat.roles, seat.granted) == (set(), {Role.signatory})
-    (claim,) = db.read(members.list_pending_claims, world.staff)
+    (claim,) = db.read(list_pending_claims, world.staff)
     with pytest.raises(Forbidden):  # The claimant has the same name as the signatory.
         verify_claim(world.staff, claim)
 
@@ -312,12 +330,12 @@ def test_replaced_claim_cannot_be_verified(world):
 
 def test_name_change_during_review_makes_claim_verification_stale(world):
     claim = submit_claim(world.manager, world.seat)
-    db.run(identity.edit_account, actor_for(world.clerk), name="Somebody Else", language="ja")
+    db.run(edit_account, actor_for(world.clerk), name="Somebody Else", language="ja")
     with pytest.raises(StaleDataError):
         verify_claim(world.staff, claim)
     verified = verify_claim(world.staff, reload_claim(world.staff, claim))
     assert verified.verified_name == "Somebody Else"
-    db.run(identity.edit_account, actor_for(world.clerk), name="水城 彩", language="ja")
+    db.run(edit_account, actor_for(world.clerk), name="水城 彩", language="ja")
     assert world.load_seat().roles == {Role.viewer}
 
 
@@ -332,7 +350,7 @@ def test_authority_expires_without_restoring_replaced_authority(world):
     assert seat.expired(end + timedelta(seconds=1))
     assert reload_claim(world.staff, verified).expired(end + timedelta(seconds=1))
     signatories = db.read(
-        lambda s, _a: members.list_active_seats(s, world.member.id, Role.signatory),
+        lambda s, _a: list_active_seats(s, world.member.id, Role.signatory),
         system_actor(LATER + timedelta(days=30)),
     )
     assert signatories == ()
@@ -344,16 +362,16 @@ def test_another_members_claims_and_evidence_raise_not_found(world):
     claim = submit_claim(world.manager, world.seat)
     claim_args = {"claim_id": claim.id}
     for use_case, values in (
-        (members.get_claim, claim_args),
-        (members.withdraw_authority, {**claim_args, "reason": "x"}),
-        (members.add_evidence, {**claim_args, "answer": "x", "uploads": [], "files": STORE}),
-        (members.verify_authority, {**claim_args, "shown": claim.digest}),
-        (members.refuse_authority, {**claim_args, "shown": claim.digest, "reason": "x"}),
-        (members.ask_about_authority, {**claim_args, "question": "x"}),
-        (members.read_evidence, {**claim_args, "file_id": claim.evidence[0].id, "files": STORE}),
-        (members.list_seat_claims, {"seat_id": world.seat.id}),
+        (get_claim, claim_args),
+        (withdraw_authority, {**claim_args, "reason": "x"}),
+        (add_evidence, {**claim_args, "answer": "x", "uploads": [], "files": STORE}),
+        (verify_authority, {**claim_args, "shown": claim.digest}),
+        (refuse_authority, {**claim_args, "shown": claim.digest, "reason": "x"}),
+        (ask_about_authority, {**claim_args, "question": "x"}),
+        (read_evidence, {**claim_args, "file_id": claim.evidence[0].id, "files": STORE}),
+        (list_seat_claims, {"seat_id": world.seat.id}),
         (
-            members.claim_authority,
+            claim_authority,
             {"seat_id": world.seat.id, "basis": make_basis(), "uploads": [], "files": STORE},
         ),
     ):
@@ -374,44 +392,44 @@ def test_evidence_is_readable_only_by_manager_staff_and_signatory_concerned(worl
         actor_for(world.clerk, Role.viewer, member=world.member),
     ]
     for act in readers:
-        assert db.read(members.read_evidence, act, **file_args)[1] == PDF
+        assert db.read(read_evidence, act, **file_args)[1] == PDF
     for role in (Role.viewer, Role.contributor, Role.signatory):
         colleague = actor_for(make_person(f"{role}@mizuki.example", role), role, member=world.member)
         with pytest.raises(NotFound):
-            db.read(members.read_evidence, colleague, **file_args)
+            db.read(read_evidence, colleague, **file_args)
     # A file can be read only through its own claim.
     other = submit_claim(world.manager, world.seat, words="Director")
     with pytest.raises(NotFound):
-        db.read(members.read_evidence, world.staff, **{**file_args, "claim_id": other.id})
+        db.read(read_evidence, world.staff, **{**file_args, "claim_id": other.id})
 
 
 @pytest.mark.variation
 @pytest.mark.parametrize("data", [HTML, SVG, png(60_000, 60_000), b"", PDF[:9]])
 def test_invalid_evidence_file_is_rejected_in_claim_and_follow_up(world, data):
     with pytest.raises(ValidationError):
-        submit_claim(world.manager, world.seat, members.EvidenceUpload("poa.pdf", data))
+        submit_claim(world.manager, world.seat, EvidenceUpload("poa.pdf", data))
     claim = submit_claim(world.manager, world.seat)
     with pytest.raises(ValidationError):
         db.run(
-            members.add_evidence,
+            add_evidence,
             world.manager,
             claim_id=claim.id,
             answer="",
             files=STORE,
-            uploads=[members.EvidenceUpload("poa.pdf", data)],
+            uploads=[EvidenceUpload("poa.pdf", data)],
         )
 
 
 def test_evidence_upload_over_file_limit_is_rejected(world):
-    uploads = [members.EvidenceUpload(f"{n}.pdf", PDF + bytes([48 + n])) for n in range(MAX_FILES + 1)]
-    uploads = [members.EvidenceUpload(upload.name, upload.data + b"%%EOF") for upload in uploads]
+    uploads = [EvidenceUpload(f"{n}.pdf", PDF + bytes([48 + n])) for n in range(MAX_FILES + 1)]
+    uploads = [EvidenceUpload(upload.name, upload.data + b"%%EOF") for upload in uploads]
     with pytest.raises(ValidationError):
         submit_claim(world.manager, world.seat, *uploads)
     claim = submit_claim(world.manager, world.seat, *uploads[:-1])
     assert len(claim.evidence) == MAX_FILES
     with pytest.raises(ValidationError):
         db.run(
-            members.add_evidence,
+            add_evidence,
             world.manager,
             claim_id=claim.id,
             answer="",
@@ -431,32 +449,32 @@ def test_database_rejects_changing_or_deleting_evidence(world):
 def test_grant_roles_cannot_add_signatory_or_officer_without_claim(world):
     for act in (world.manager, world.staff):
         with pytest.raises(Conflict, match="request verification of the user’s signing authority"):
-            db.run(members.grant_roles, act, seat_id=world.seat.id, roles=[Role.viewer, Role.signatory])
+            db.run(grant_roles, act, seat_id=world.seat.id, roles=[Role.viewer, Role.signatory])
     seat = give_seat(make_person("o@alliance.example", "O"), None, Role.auditor)
     with pytest.raises(Conflict):
-        db.run(members.grant_roles, world.staff, seat_id=seat.id, roles=[Role.auditor, Role.officer])
+        db.run(grant_roles, world.staff, seat_id=seat.id, roles=[Role.auditor, Role.officer])
 
 
 def test_removed_signatory_role_needs_new_verification_to_return(world):
     make_verified_claim(world.seat, world.manager, world.staff)
     grant = start_test_session(world.clerk.id, world.seat.id, at=AT)
-    db.run(members.grant_roles, world.manager, seat_id=world.seat.id, roles=[Role.viewer])
+    db.run(grant_roles, world.manager, seat_id=world.seat.id, roles=[Role.viewer])
     assert world.load_seat().standing is None
-    assert db.read(lambda s, _a: identity.load_session(s, grant.token, AT), system_actor(AT)) is None
+    assert db.read(lambda s, _a: load_session(s, grant.token, AT), system_actor(AT)) is None
     with pytest.raises(Conflict):
-        db.run(members.grant_roles, world.manager, seat_id=world.seat.id, roles=[Role.viewer, Role.signatory])
+        db.run(grant_roles, world.manager, seat_id=world.seat.id, roles=[Role.viewer, Role.signatory])
     submit_claim(world.manager, world.seat)
     assert world.load_seat().roles == {Role.viewer}
 
 
 def test_authority_cannot_be_claimed_or_verified_for_ended_seat(world):
     claim = submit_claim(world.manager, world.seat)
-    db.run(members.end_seat, world.manager, seat_id=world.seat.id)
+    db.run(end_seat, world.manager, seat_id=world.seat.id)
     with pytest.raises(Conflict):
         verify_claim(world.staff, claim)
     with pytest.raises(Conflict):
         submit_claim(world.manager, world.seat)
-    assert db.read(members.list_pending_claims, world.staff) == ()
+    assert db.read(list_pending_claims, world.staff) == ()
     # A returning user starts without authority, which belonged to the earlier seat.
     new_seat = give_seat(world.clerk, world.member, Role.viewer)
     assert new_seat.standing is None
@@ -485,7 +503,7 @@ def test_withdrawing_authority_requires_reason_and_ends_sessions(world):
     with pytest.raises(ValidationError):
         withdraw(world.manager, verified, reason=" ")
     withdraw(world.manager, verified)
-    assert db.read(lambda s, _a: identity.load_session(s, grant.token, AT), system_actor(AT)) is None
+    assert db.read(lambda s, _a: load_session(s, grant.token, AT), system_actor(AT)) is None
     with pytest.raises(Conflict):
         withdraw(world.manager, verified)
 
@@ -499,7 +517,7 @@ def test_concurrent_decisions_on_claim_leave_consistent_state(world):
         lambda: refuse(world.colleague, pending),
         lambda: withdraw(world.manager, pending, reason=""),
     )
-    decided = [claim for claim in results if isinstance(claim, members.ClaimView)]
+    decided = [claim for claim in results if isinstance(claim, ClaimView)]
     final = reload_claim(world.staff, pending).state
     assert final in {claim.state for claim in decided}
     assert len({claim.state for claim in decided if claim.state != "withdrawn"}) <= 1
@@ -521,12 +539,12 @@ def test_authority_expiry_warning_is_sent_once_thirty_days_ahead(world):
     end = AT + timedelta(days=60)
     make_verified_claim(world.seat, world.manager, world.staff, valid_until=end)
     early, due = system_actor(end - timedelta(days=31)), system_actor(end - timedelta(days=30))
-    assert not db.read(members.has_expiring_authority, early)
-    assert db.run(members.send_expiry_warnings, early) == 0
-    assert db.read(members.has_expiring_authority, due)
-    assert db.run(members.send_expiry_warnings, due) == 1
-    assert not db.read(members.has_expiring_authority, due)
-    assert db.run(members.send_expiry_warnings, due) == 0
+    assert not db.read(has_expiring_authority, early)
+    assert db.run(send_expiry_warnings, early) == 0
+    assert db.read(has_expiring_authority, due)
+    assert db.run(send_expiry_warnings, due) == 1
+    assert not db.read(has_expiring_authority, due)
+    assert db.run(send_expiry_warnings, due) == 0
     assert list_warned_recipients() == [
         "boss@mizuki.example",
         "clerk@mizuki.example",
@@ -543,17 +561,15 @@ def test_concurrent_workers_send_authority_expiry_warning_once(world):
 
     end = AT + timedelta(days=20)
     make_verified_claim(world.seat, world.manager, world.staff, valid_until=end)
-    results = run_concurrently(
-        *(lambda: db.run(members.send_expiry_warnings, system_actor(AT)) for _ in range(4))
-    )
+    results = run_concurrently(*(lambda: db.run(send_expiry_warnings, system_actor(AT)) for _ in range(4)))
     assert sum(result for result in results if isinstance(result, int)) == 1
     assert len(list_warned_recipients()) == 4
 
 
 def test_no_authority_expiry_warning_is_due_for_ended_seat(world):
     make_verified_claim(world.seat, world.manager, world.staff, valid_until=AT + timedelta(days=20))
-    db.run(members.end_seat, world.manager, seat_id=world.seat.id)
-    assert not db.read(members.has_expiring_authority, system_actor(AT))
+    db.run(end_seat, world.manager, seat_id=world.seat.id)
+    assert not db.read(has_expiring_authority, system_actor(AT))
 
 
 @pytest.mark.variation
@@ -565,13 +581,11 @@ def test_claim_with_future_document_date_is_rejected(world):
 def test_evidence_cannot_be_added_to_ones_own_claim(world):
     claim = submit_claim(world.staff, world.boss_seat)
     with pytest.raises(Forbidden, match=str(OWN_AUTHORITY_MESSAGE)):
-        db.run(members.add_evidence, world.manager, claim_id=claim.id, answer="Me.", uploads=[], files=STORE)
+        db.run(add_evidence, world.manager, claim_id=claim.id, answer="Me.", uploads=[], files=STORE)
 
 
 def test_only_an_administrator_adds_evidence_for_a_staff_seat(world):
     seat = give_seat(make_person("chair@alliance.example", "Mio Aoki"), None, Role.officer)
-    claim = submit_claim(world.staff, seat, kind=members.AuthorityKind.office)
+    claim = submit_claim(world.staff, seat, kind=AuthorityKind.office)
     with pytest.raises(Forbidden, match="Only administrators"):
-        db.run(
-            members.add_evidence, world.colleague, claim_id=claim.id, answer="Yes.", uploads=[], files=STORE
-        )
+        db.run(add_evidence, world.colleague, claim_id=claim.id, answer="Yes.", uploads=[], files=STORE)

@@ -12,10 +12,26 @@ from portal import db
 from portal.core.actor import StepUpProof, step_up_binding, step_up_binding_with_input, system_actor
 from portal.core.errors import StepUpRequiredError
 from portal.core.permissions import STEP_UP_MAX_AGE, Permission, Role
-from portal.identity import service as identity
-from portal.members import service as members
-from portal.members.invitations.service import get_invitation_binding
+from portal.identity.mfa.service import add_passkey, create_registration_options
+from portal.members.invitations import handover
+from portal.members.invitations.referrals import (
+    get_referral_binding_parts,
+    invite_referred_colleague,
+    redirect_invitation,
+)
+from portal.members.invitations.reminders import (
+    ADDRESS_CORRECTION_BINDING,
+    correct_invitation_email,
+    set_reminders,
+)
+from portal.members.invitations.service import (
+    get_invitation_binding,
+    invite_person,
+    resend_invitation,
+    revoke_invitation,
+)
 from portal.members.models import Invitation, Seat
+from portal.members.seats.service import end_seat, grant_roles
 from tests.conftest import make_actor
 from tests.identity.mfa.authenticator import SoftwareAuthenticator
 from tests.identity.pages import Browser
@@ -81,7 +97,7 @@ def test_inviting_requires_step_up_bound_to_address_member_and_roles(mizuki):
     binding = get_invitation_binding(mizuki.id, AYA, roles)
     arguments = {"email": AYA, "name": "Aya", "roles": roles, "member_id": mizuki.id, "authority": "Director"}
     assert_step_up_required(
-        members.invite_person,
+        invite_person,
         act,
         None,
         proof(binding, at=EXPIRED_AT),
@@ -93,7 +109,7 @@ def test_inviting_requires_step_up_bound_to_address_member_and_roles(mizuki):
         proof(get_invitation_binding(mizuki.id, AYA, MEMBER_ROLES)),
         **arguments,
     )
-    invitation = db.run(members.invite_person, with_proof(act, proof(binding)), **arguments)
+    invitation = db.run(invite_person, with_proof(act, proof(binding)), **arguments)
     assert (invitation.email, invitation.roles) == (AYA, frozenset(roles))
 
 
@@ -108,10 +124,10 @@ def test_correcting_invitation_requires_step_up_bound_to_new_address(mizuki):
     act = manager_of(mizuki)
     invitation = invite(mizuki, roles=[Role.viewer])
     arguments = {"invitation_id": invitation.id, "email": NEXT}
-    base_binding = step_up_binding(members.ADDRESS_CORRECTION_BINDING, invitation.id)
+    base_binding = step_up_binding(ADDRESS_CORRECTION_BINDING, invitation.id)
     binding = step_up_binding_with_input(base_binding, [NEXT])
     assert_step_up_required(
-        members.correct_invitation_email,
+        correct_invitation_email,
         act,
         None,
         proof(binding, at=EXPIRED_AT),
@@ -119,9 +135,7 @@ def test_correcting_invitation_requires_step_up_bound_to_new_address(mizuki):
         proof(get_invitation_binding(mizuki.id, NEXT, [Role.viewer])),
         **arguments,
     )
-    assert (
-        db.run(members.correct_invitation_email, with_proof(act, proof(binding)), **arguments).email == NEXT
-    )
+    assert db.run(correct_invitation_email, with_proof(act, proof(binding)), **arguments).email == NEXT
 
 
 @pytest.mark.variation
@@ -129,16 +143,14 @@ def test_inviting_referred_colleague_requires_step_up_bound_to_colleague(mizuki,
     act = manager_of(mizuki)
     invitation = invite(mizuki, roles=[Role.viewer])
     (token,) = read_invitation_tokens(inbox)
-    db.run(members.redirect_invitation, anonymous(), token=token, name="Next", email=NEXT)
+    db.run(redirect_invitation, anonymous(), token=token, name="Next", email=NEXT)
     arguments = {"invitation_id": invitation.id}
-    binding = step_up_binding(*members.get_referral_binding_parts(invitation.id, NEXT))
-    wrong = step_up_binding(*members.get_referral_binding_parts(invitation.id, AYA))
+    binding = step_up_binding(*get_referral_binding_parts(invitation.id, NEXT))
+    wrong = step_up_binding(*get_referral_binding_parts(invitation.id, AYA))
     assert_step_up_required(
-        members.invite_referred_colleague, act, None, proof(binding, at=EXPIRED_AT), proof(wrong), **arguments
+        invite_referred_colleague, act, None, proof(binding, at=EXPIRED_AT), proof(wrong), **arguments
     )
-    assert (
-        db.run(members.invite_referred_colleague, with_proof(act, proof(binding)), **arguments).email == NEXT
-    )
+    assert db.run(invite_referred_colleague, with_proof(act, proof(binding)), **arguments).email == NEXT
 
 
 def test_handover_role_change_and_ending_seat_each_need_own_step_up(mizuki):
@@ -148,9 +160,9 @@ def test_handover_role_change_and_ending_seat_each_need_own_step_up(mizuki):
     roles = step_up_binding_with_input(step_up_binding("roles", seat.id), ["contributor"])
     end = step_up_binding("end", seat.id)
     cases = {
-        members.hand_over: (hand_over, {"email": NEXT, "name": "Next"}),
-        members.grant_roles: (roles, {"roles": [Role.contributor]}),
-        members.end_seat: (end, {}),
+        handover.hand_over: (hand_over, {"email": NEXT, "name": "Next"}),
+        grant_roles: (roles, {"roles": [Role.contributor]}),
+        end_seat: (end, {}),
     }
     for use_case, (binding, arguments) in cases.items():
         wrong = [
@@ -173,16 +185,16 @@ def test_granting_more_roles_than_step_up_covers_is_rejected(mizuki):
     seat = give_seat(make_person(AYA), mizuki, Role.viewer)
     viewer_proof = proof(step_up_binding_with_input(step_up_binding("roles", seat.id), ["viewer"]), SEATS)
     assert_step_up_required(
-        members.grant_roles, act, viewer_proof, seat_id=seat.id, roles=[Role.viewer, Role.manager]
+        grant_roles, act, viewer_proof, seat_id=seat.id, roles=[Role.viewer, Role.manager]
     )
 
 
 def test_resending_revoking_and_setting_reminders_need_no_step_up(mizuki):
     act = manager_of(mizuki)
     invitation = invite(mizuki, roles=[Role.viewer])
-    db.run(members.resend_invitation, act, invitation_id=invitation.id)
-    db.run(members.set_reminders, act, invitation_id=invitation.id, remind=False)
-    db.run(members.revoke_invitation, act, invitation_id=invitation.id)
+    db.run(resend_invitation, act, invitation_id=invitation.id)
+    db.run(set_reminders, act, invitation_id=invitation.id, remind=False)
+    db.run(revoke_invitation, act, invitation_id=invitation.id)
     assert [(row.state.value, row.sendings) for row in _invitations()] == [("revoked", 2)]
 
 
@@ -237,9 +249,9 @@ def enrol_passkey(browser) -> SoftwareAuthenticator:
     act = replace(
         act, proof=StepUpProof(Permission.factor_change, step_up_binding(browser.person.id), act.at)
     )
-    options = db.run(identity.create_registration_options, act, session_id=grant.session_id)
+    options = db.run(create_registration_options, act, session_id=grant.session_id)
     db.run(
-        identity.add_passkey,
+        add_passkey,
         act,
         token=grant.token,
         answer=device.create(options),
@@ -292,7 +304,7 @@ def test_address_correction_and_referral_pages_prompt_for_step_up(manager, path,
     arguments = {"email": NEXT} if path == "address" else {}
     if path == "named":
         token = read_invitation_tokens(tmp_path / "outbox")[-1]
-        db.run(members.redirect_invitation, anonymous(), token=token, name="Next", email=NEXT)
+        db.run(redirect_invitation, anonymous(), token=token, name="Next", email=NEXT)
     page = invitation_path if path == "named" else f"{invitation_path}/{path}"
     assert STEP_UP_FIELD in manager.get(page)
     html = manager.post(f"{invitation_path}/{path}", 401 if path == "named" else 422, page=page, **arguments)

@@ -12,9 +12,21 @@ from portal.core.actor import StepUpProof, system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound, StepUpRequiredError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.login.service import sign_in
+from portal.identity.sessions import load_session
 from portal.members.models import Seat
+from portal.members.seats.authority import list_pending_claims
+from portal.members.seats.service import (
+    add_seat,
+    choose_seat,
+    end_seat,
+    get_seat,
+    grant_roles,
+    list_active_seats,
+    list_person_seats,
+    list_seats,
+    seat_for_session,
+)
 from tests.conftest import make_actor
 from tests.members.conftest import (
     AT,
@@ -34,32 +46,32 @@ def manager_of(member, person=None):
 @pytest.mark.variation
 def test_seat_is_selected_automatically_only_if_user_has_exactly_one(database):
     first_member, second_member, person = make_member(), make_member("b", "B", "", ""), make_person()
-    assert db.read(lambda s, a: members.seat_for_session(s, person.id, None), system_actor(AT)) == (None, 0)
+    assert db.read(lambda s, a: seat_for_session(s, person.id, None), system_actor(AT)) == (None, 0)
     first = give_seat(person, first_member, Role.viewer)
-    assert db.read(lambda s, a: members.seat_for_session(s, person.id, None), system_actor(AT)) == (first, 1)
+    assert db.read(lambda s, a: seat_for_session(s, person.id, None), system_actor(AT)) == (first, 1)
     second = give_seat(person, second_member, Role.signatory, authority="Director")
-    assert db.read(lambda s, a: members.seat_for_session(s, person.id, None), system_actor(AT)) == (None, 2)
-    chosen, count = db.read(lambda s, a: members.seat_for_session(s, person.id, second.id), system_actor(AT))
+    assert db.read(lambda s, a: seat_for_session(s, person.id, None), system_actor(AT)) == (None, 2)
+    chosen, count = db.read(lambda s, a: seat_for_session(s, person.id, second.id), system_actor(AT))
     assert (chosen.member_names, chosen.roles, count) == (second_member.names, {Role.signatory}, 2)
 
 
 def test_session_can_choose_only_its_own_users_seat(database):
     member, person, other = make_member(), make_person(password=PASSWORD), make_person("ken@x.example")
     own_seat, other_seat = give_seat(person, member, Role.viewer), give_seat(other, member, Role.viewer)
-    grant = identity.sign_in(make_actor(at=AT), email=person.email, password=PASSWORD)
+    grant = sign_in(make_actor(at=AT), email=person.email, password=PASSWORD)
     act = make_actor(person_id=person.id, at=AT)
-    new_grant = db.run(members.choose_seat, act, session_id=grant.session_id, seat_id=own_seat.id)
-    assert db.read(lambda s, a: identity.load_session(s, grant.token, AT), act) is None
+    new_grant = db.run(choose_seat, act, session_id=grant.session_id, seat_id=own_seat.id)
+    assert db.read(lambda s, a: load_session(s, grant.token, AT), act) is None
     with pytest.raises(NotFound):
-        db.run(members.choose_seat, act, session_id=grant.session_id, seat_id=other_seat.id)
+        db.run(choose_seat, act, session_id=grant.session_id, seat_id=other_seat.id)
     with pytest.raises(NotFound):  # Another user's session.
         db.run(
-            members.choose_seat,
+            choose_seat,
             make_actor(person_id=other.id, at=AT),
             session_id=grant.session_id,
             seat_id=other_seat.id,
         )
-    view = db.read(lambda s, a: identity.load_session(s, new_grant.token, AT), act)
+    view = db.read(lambda s, a: load_session(s, new_grant.token, AT), act)
     assert view.seat_id == own_seat.id
 
 
@@ -89,15 +101,15 @@ def test_user_cannot_grant_own_role(database):
     seat = give_seat(boss, member, Role.manager)
     act = manager_of(member, boss)
     with pytest.raises(Forbidden):
-        db.run(members.grant_roles, act, seat_id=seat.id, roles=[Role.manager, Role.signatory])
+        db.run(grant_roles, act, seat_id=seat.id, roles=[Role.manager, Role.signatory])
     with pytest.raises(Forbidden):
-        db.run(members.add_seat, act, person_id=boss.id, member_id=member.id, roles=[Role.signatory])
+        db.run(add_seat, act, person_id=boss.id, member_id=member.id, roles=[Role.signatory])
     staff = make_person("s@alliance.example")
     staff_act = make_actor(Role.case_manager, Role.administrator, person_id=staff.id, at=AT)
     with pytest.raises(Forbidden):
-        db.run(members.add_seat, staff_act, person_id=staff.id, member_id=member.id, roles=[Role.signatory])
+        db.run(add_seat, staff_act, person_id=staff.id, member_id=member.id, roles=[Role.signatory])
     # Setting your own roles is allowed if none is added.
-    assert db.run(members.grant_roles, act, seat_id=seat.id, roles=[Role.manager]).roles == {Role.manager}
+    assert db.run(grant_roles, act, seat_id=seat.id, roles=[Role.manager]).roles == {Role.manager}
 
 
 @pytest.mark.variation
@@ -106,7 +118,7 @@ def test_staff_user_added_as_signatory_cannot_verify_own_claim(database):
     give_seat(person, None, Role.case_manager)
     manager = manager_of(member, make_person("boss@mizuki.example"))
     seat = db.run(
-        members.add_seat,
+        add_seat,
         manager,
         person_id=person.id,
         member_id=member.id,
@@ -115,7 +127,7 @@ def test_staff_user_added_as_signatory_cannot_verify_own_claim(database):
     )
     assert seat.unverified
     act = make_actor(Role.case_manager, person_id=person.id, at=AT)
-    (claim,) = db.read(members.list_pending_claims, act)
+    (claim,) = db.read(list_pending_claims, act)
     with pytest.raises(Forbidden):
         verify_claim(act, claim)
 
@@ -126,7 +138,7 @@ def test_signatory_role_added_to_staff_created_viewer_is_unverified(database):
     give_seat(person, member, Role.viewer)
     manager = manager_of(member, make_person("boss@mizuki.example"))
     seat = db.run(
-        members.add_seat,
+        add_seat,
         manager,
         person_id=person.id,
         member_id=member.id,
@@ -147,7 +159,7 @@ def test_member_and_staff_roles_are_rejected_on_wrong_kind_of_seat(database):
         give_seat(person, member)
     with pytest.raises(Forbidden):
         db.run(
-            members.add_seat,
+            add_seat,
             make_actor(Role.case_manager, at=AT),
             person_id=person.id,
             member_id=None,
@@ -160,12 +172,12 @@ def test_another_members_seats_raise_not_found(database):
     seat = give_seat(person, other, Role.viewer)
     act = manager_of(member)
     for use_case, values in (
-        (members.end_seat, {"seat_id": seat.id}),
-        (members.grant_roles, {"seat_id": seat.id, "roles": [Role.viewer]}),
-        (members.get_seat, {"seat_id": seat.id}),
-        (members.list_seats, {"member_id": other.id}),
-        (members.list_seats, {"member_id": None}),
-        (members.end_seat, {"seat_id": new_id()}),
+        (end_seat, {"seat_id": seat.id}),
+        (grant_roles, {"seat_id": seat.id, "roles": [Role.viewer]}),
+        (get_seat, {"seat_id": seat.id}),
+        (list_seats, {"member_id": other.id}),
+        (list_seats, {"member_id": None}),
+        (end_seat, {"seat_id": new_id()}),
     ):
         with pytest.raises(NotFound):
             db.run(use_case, act, **values)
@@ -176,28 +188,28 @@ def test_ending_seat_requires_manager_role_and_fresh_step_up(database):
     seat = give_seat(person, member, Role.viewer)
     stale = replace(manager_of(member), proof=StepUpProof(None, "", AT - timedelta(minutes=6)))
     with pytest.raises(StepUpRequiredError):
-        db.run(members.end_seat, stale, seat_id=seat.id)
+        db.run(end_seat, stale, seat_id=seat.id)
     with pytest.raises(Forbidden):
-        db.run(members.end_seat, make_actor(Role.signatory, member_id=member.id, at=AT), seat_id=seat.id)
+        db.run(end_seat, make_actor(Role.signatory, member_id=member.id, at=AT), seat_id=seat.id)
 
 
 @pytest.mark.both_databases
 def test_ending_seat_ends_its_sessions(database):
     member, person = make_member(), make_person(password=PASSWORD)
     seat = give_seat(person, member, Role.viewer)
-    grant = identity.sign_in(make_actor(at=AT), email=person.email, password=PASSWORD)
+    grant = sign_in(make_actor(at=AT), email=person.email, password=PASSWORD)
     grant = db.run(
-        members.choose_seat,
+        choose_seat,
         make_actor(person_id=person.id, at=AT),
         session_id=grant.session_id,
         seat_id=seat.id,
     )
-    assert db.read(lambda s, a: identity.load_session(s, grant.token, AT), system_actor(AT)) is not None
-    db.run(members.end_seat, manager_of(member), seat_id=seat.id)
-    assert db.read(lambda s, a: identity.load_session(s, grant.token, AT), system_actor(AT)) is None
-    assert db.read(lambda s, a: members.list_person_seats(s, person.id), system_actor(AT)) == ()
+    assert db.read(lambda s, a: load_session(s, grant.token, AT), system_actor(AT)) is not None
+    db.run(end_seat, manager_of(member), seat_id=seat.id)
+    assert db.read(lambda s, a: load_session(s, grant.token, AT), system_actor(AT)) is None
+    assert db.read(lambda s, a: list_person_seats(s, person.id), system_actor(AT)) == ()
     with pytest.raises(Conflict):
-        db.run(members.end_seat, manager_of(member), seat_id=seat.id)
+        db.run(end_seat, manager_of(member), seat_id=seat.id)
     assert give_seat(person, member, Role.viewer).id != seat.id  # The user can get a new seat.
 
 
@@ -207,11 +219,11 @@ def test_last_administrator_cannot_be_removed_or_demoted(database):
     seat = give_seat(person, None, Role.administrator)
     act = make_actor(Role.administrator, person_id=second.id, at=AT)
     with pytest.raises(Conflict):
-        db.run(members.end_seat, act, seat_id=seat.id)
+        db.run(end_seat, act, seat_id=seat.id)
     with pytest.raises(Conflict):
-        db.run(members.grant_roles, act, seat_id=seat.id, roles=[Role.officer])
+        db.run(grant_roles, act, seat_id=seat.id, roles=[Role.officer])
     give_seat(second, None, Role.administrator)
-    db.run(members.end_seat, act, seat_id=seat.id)
+    db.run(end_seat, act, seat_id=seat.id)
 
 
 @pytest.mark.parametrize("with_member", [True, False])
@@ -243,9 +255,9 @@ def test_active_seats_are_filtered_by_role(database):
     give_seat(make_person(), member, Role.signatory, authority="Director", title={"ja": "法務部長"})
     give_seat(make_person("v@x.example"), member, Role.viewer)
     seats = db.read(
-        lambda s, a: members.list_active_seats(s, member.id, Role.signatory, Role.manager), system_actor(AT)
+        lambda s, a: list_active_seats(s, member.id, Role.signatory, Role.manager), system_actor(AT)
     )
     assert [(seat.email, seat.language, seat.title) for seat in seats] == [
         ("aya@mizuki.example", "ja", {"ja": "法務部長"})
     ]
-    assert len(db.read(lambda s, a: members.list_active_seats(s, member.id), system_actor(AT))) == 2
+    assert len(db.read(lambda s, a: list_active_seats(s, member.id), system_actor(AT))) == 2

@@ -15,10 +15,20 @@ from portal.core.digest import hash_token
 from portal.core.errors import Forbidden, NotFound, ValidationError
 from portal.core.permissions import Role
 from portal.home.getting_started import list_setup_steps
-from portal.identity import service as identity
 from portal.identity.models import Challenge
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.dto import SeatView
+from portal.members.invitations.service import list_invitations
+from portal.members.registry.service import find_association, set_association
+from portal.members.seats.service import add_seat, list_seats
 from portal.members.setup.defaults import derive_reference_code
+from portal.members.setup.first_run import (
+    SetupAnswers,
+    check_setup_link,
+    complete_setup,
+    create_setup_link,
+    needs_setup,
+)
 from tests.identity.pages import Browser, small_app
 from tests.members.conftest import ASSOCIATION, PASSWORD, make_person
 
@@ -36,15 +46,15 @@ FIELDS = {
     "timezone": "Europe/Paris",
     "officer_title": "Secretary General",
 }
-ANSWERS = members.SetupAnswers(**FIELDS)
+ANSWERS = SetupAnswers(**FIELDS)
 
 
 def create_link() -> str:
-    return db.run(members.create_setup_link, SYSTEM)
+    return db.run(create_setup_link, SYSTEM)
 
 
-def list_staff() -> tuple[members.SeatView, ...]:
-    return db.read(members.list_seats, SYSTEM, member_id=None)
+def list_staff() -> tuple[SeatView, ...]:
+    return db.read(list_seats, SYSTEM, member_id=None)
 
 
 def test_setup_page_creates_association_and_administrator_with_second_factor(sqlite_database, tmp_path):
@@ -65,7 +75,7 @@ def test_setup_page_creates_association_and_administrator_with_second_factor(sql
     home = browser.get("/")
     assert ">Send your first letter</a> <small>You can first import and invite" in home
     assert ">Choose who countersigns</a>" not in home
-    association = db.read(members.find_association, SYSTEM)
+    association = db.read(find_association, SYSTEM)
     assert (association.code, association.assurance) == ("JARA", Assurance.standard)
     [seat] = list_staff()
     assert seat.roles == {Role.administrator, Role.case_manager, Role.officer}
@@ -85,9 +95,9 @@ def test_checklist_suggests_second_administrator_only_while_other_steps_remain(s
     assert db.read(list_setup_steps, act, [SimpleNamespace(issue=True)]) == ()
 
     deputy = db.run(
-        identity.create_person, SYSTEM, email="k@jara.example", name="Ken", language="en", password=PASSWORD
+        create_person, SYSTEM, email="k@jara.example", name="Ken", language="en", password=PASSWORD
     )
-    db.run(members.add_seat, SYSTEM, person_id=deputy.id, member_id=None, roles=[Role.administrator])
+    db.run(add_seat, SYSTEM, person_id=deputy.id, member_id=None, roles=[Role.administrator])
     assert "Done</span> Invite a second administrator" in browser.get("/")
 
 
@@ -95,23 +105,21 @@ def test_setup_invites_officer_if_administrator_does_not_countersign(sqlite_data
     token = create_link()
     answers = replace(ANSWERS, countersigns=False, officer_name="Ken Baba", officer_email="HANA@jara.example")
     with pytest.raises(ValidationError) as error:
-        db.run(members.complete_setup, VISITOR, token=token, answers=answers)
+        db.run(complete_setup, VISITOR, token=token, answers=answers)
     assert [problem.where for problem in error.value.problems] == ["officer_email"]
 
-    db.run(
-        members.complete_setup, VISITOR, token=token, answers=replace(answers, officer_email="k@jara.example")
-    )
-    [invitation] = db.read(members.list_invitations, SYSTEM, member_id=None)
+    db.run(complete_setup, VISITOR, token=token, answers=replace(answers, officer_email="k@jara.example"))
+    [invitation] = db.read(list_invitations, SYSTEM, member_id=None)
     assert (invitation.email, set(invitation.roles)) == ("k@jara.example", {Role.officer})
     assert Role.officer not in list_staff()[0].granted
 
 
 def test_invalid_setup_reports_all_errors_and_creates_nothing(sqlite_database):
-    answers = members.SetupAnswers("a\u202eb", "nobody", "short", " ", "xx", "Asia/Atlantis")
+    answers = SetupAnswers("a\u202eb", "nobody", "short", " ", "xx", "Asia/Atlantis")
     with pytest.raises(ValidationError) as error:
-        db.run(members.complete_setup, VISITOR, token=create_link(), answers=answers)
+        db.run(complete_setup, VISITOR, token=create_link(), answers=answers)
     assert {problem.where for problem in error.value.problems} == set(FIELDS)
-    assert db.read(members.needs_setup, SYSTEM)
+    assert db.read(needs_setup, SYSTEM)
 
 
 def test_setup_link_is_hashed_expires_and_comes_only_from_command_line(sqlite_database):
@@ -121,34 +129,32 @@ def test_setup_link_is_hashed_expires_and_comes_only_from_command_line(sqlite_da
     ) == hash_token(token)
     for act, candidate in ((VISITOR, "x" * 43), (replace(VISITOR, at=NOW + timedelta(hours=24)), token)):
         with pytest.raises(NotFound):
-            db.read(members.check_setup_link, act, token=candidate)
+            db.read(check_setup_link, act, token=candidate)
         with pytest.raises(NotFound):
-            db.run(members.complete_setup, act, token=candidate, answers=ANSWERS)
+            db.run(complete_setup, act, token=candidate, answers=ANSWERS)
     with pytest.raises(Forbidden):
-        db.run(members.create_setup_link, VISITOR)
+        db.run(create_setup_link, VISITOR)
 
 
 @pytest.mark.parametrize("existing", ["administrator", "association"])
 def test_setup_link_is_invalid_once_installation_is_in_use(sqlite_database, existing):
     token = create_link()
     if existing == "association":
-        db.run(members.set_association, SYSTEM, **ASSOCIATION)
+        db.run(set_association, SYSTEM, **ASSOCIATION)
     else:
-        db.run(
-            members.add_seat, SYSTEM, person_id=make_person().id, member_id=None, roles=[Role.administrator]
-        )
+        db.run(add_seat, SYSTEM, person_id=make_person().id, member_id=None, roles=[Role.administrator])
     assert create_link() is None
     with pytest.raises(NotFound):
-        db.read(members.check_setup_link, VISITOR, token=token)
+        db.read(check_setup_link, VISITOR, token=token)
     with pytest.raises(NotFound):
-        db.run(members.complete_setup, VISITOR, token=token, answers=ANSWERS)
+        db.run(complete_setup, VISITOR, token=token, answers=ANSWERS)
 
 
 def test_concurrent_setup_submissions_create_one_administrator(database):
     def submit(token: str) -> bool:
         answers = replace(ANSWERS, email=f"{hash_token(token)[:8]}@jara.example")
         try:
-            db.run(members.complete_setup, VISITOR, token=token, answers=answers)
+            db.run(complete_setup, VISITOR, token=token, answers=answers)
         except NotFound:
             return False
         return True

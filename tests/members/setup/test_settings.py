@@ -6,14 +6,19 @@ from datetime import UTC, datetime
 
 import pytest
 
-from portal import config, db
+from portal import db
 from portal.audit import log
+from portal.config.environment import from_environment
 from portal.core.actor import Actor, system_actor
 from portal.core.assurance import Assurance
 from portal.core.errors import Forbidden, StepUpRequiredError
 from portal.core.permissions import Role
 from portal.hooks import _get_recipient_preferences
-from portal.members import service as members
+from portal.members.dto import AssociationView
+from portal.members.registry.service import find_association, set_association
+from portal.members.seats.service import list_seats
+from portal.members.setup.officers import appoint_self_as_officer
+from portal.members.setup.settings import change_assurance, get_time_zone
 from tests.identity.pages import Browser, small_app
 from tests.members.conftest import ASSOCIATION, PASSWORD, make_member
 from tests.support.sessions import restore_step_up
@@ -23,8 +28,8 @@ NOW = datetime.now(UTC)
 SYSTEM = system_actor(NOW)
 
 
-def load_association() -> members.AssociationView:
-    return db.read(members.find_association, SYSTEM)
+def load_association() -> AssociationView:
+    return db.read(find_association, SYSTEM)
 
 
 def read_digest(page: str) -> str:
@@ -33,7 +38,7 @@ def read_digest(page: str) -> str:
 
 @pytest.fixture
 def admin(sqlite_database) -> Actor:
-    db.run(members.set_association, SYSTEM, **ASSOCIATION, language="en", settings={"assurance": "standard"})
+    db.run(set_association, SYSTEM, **ASSOCIATION, language="en", settings={"assurance": "standard"})
     return add_staff("hana@alliance.example", Role.administrator, Role.case_manager, password=PASSWORD)
 
 
@@ -82,7 +87,7 @@ def test_changing_the_assurance_level_is_confirmed_and_logged(browser):
 
 def test_only_an_administrator_changes_the_assurance_level(admin):
     with pytest.raises(Forbidden):
-        db.run(members.change_assurance, add_staff("k@a.example", Role.case_manager), level=Assurance.strict)
+        db.run(change_assurance, add_staff("k@a.example", Role.case_manager), level=Assurance.strict)
 
 
 def test_a_sole_administrator_becomes_the_officer(browser):
@@ -90,7 +95,7 @@ def test_a_sole_administrator_becomes_the_officer(browser):
     assert ">Choose who countersigns</a>" in browser.get("/")
     browser.post("/settings/officer", 422, title="Secretary General")
     browser.post("/settings/officer", title="Secretary General", password=PASSWORD)
-    [seat] = db.read(members.list_seats, SYSTEM, member_id=None)
+    [seat] = db.read(list_seats, SYSTEM, member_id=None)
     assert (Role.officer in seat.roles, seat.authority) == (True, "Secretary General")
     assert "already an officer" in browser.get("/settings/officer")
 
@@ -98,13 +103,13 @@ def test_a_sole_administrator_becomes_the_officer(browser):
 @pytest.mark.parametrize("obstacle", ["strict", "colleague", "no proof"])
 def test_self_appointment_as_officer_fails_at_strict_with_colleague_or_without_step_up(admin, obstacle):
     if obstacle == "strict":
-        db.run(members.change_assurance, admin, level=Assurance.strict)
+        db.run(change_assurance, admin, level=Assurance.strict)
     elif obstacle == "colleague":
         add_staff("ken@alliance.example", Role.administrator)
     else:
         admin = replace(admin, proof=None)
     with pytest.raises(StepUpRequiredError if obstacle == "no proof" else Forbidden):
-        db.run(members.appoint_self_as_officer, admin, title="Chair")
+        db.run(appoint_self_as_officer, admin, title="Chair")
 
 
 @pytest.mark.variation
@@ -117,7 +122,7 @@ def test_self_appointment_as_officer_fails_at_strict_with_colleague_or_without_s
     ],
 )
 def test_the_environment_overrides_the_chosen_time_zone(sqlite_database, tmp_path, environment, chosen, zone):
-    db.run(members.set_association, SYSTEM, **ASSOCIATION, settings={"timezone": chosen})
-    settings = config.from_environment({"RENSHO_DATA": str(tmp_path), **environment})
-    assert db.read(lambda session, _act: members.get_time_zone(session, settings), SYSTEM) == zone
+    db.run(set_association, SYSTEM, **ASSOCIATION, settings={"timezone": chosen})
+    settings = from_environment({"RENSHO_DATA": str(tmp_path), **environment})
+    assert db.read(lambda session, _act: get_time_zone(session, settings), SYSTEM) == zone
     assert _get_recipient_preferences(settings, "anyone@company.example").zone == zone

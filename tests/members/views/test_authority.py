@@ -8,7 +8,9 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.members import service as members
+from portal.members.registry.service import get_association
+from portal.members.seats.authority import get_claim
+from portal.members.seats.service import add_seat, list_active_seats, list_seats
 from tests.identity.pages import Browser, PageValidator
 from tests.members.conftest import PASSWORD, PDF, give_seat, make_member, make_person, read_invitation_tokens
 from tests.members.test_authority_rules import HTML
@@ -24,17 +26,17 @@ def company(app):  # noqa: F811
     boss = _sign_in_as(app, member, "boss@mizuki.example", "社長 一郎", Role.manager)
     seats = {
         user_seat.email: user_seat
-        for user_seat in db.read(members.list_seats, system_actor(NOW), member_id=member.id)
+        for user_seat in db.read(list_seats, system_actor(NOW), member_id=member.id)
     }
     return member, boss, clerk, seats
 
 
 def _sign_in_as(app, member, email, name, *roles):  # noqa: F811
-    from portal.identity import service as identity
+    from portal.identity.people.service import create_person
 
     act = system_actor(NOW)
-    person = db.run(identity.create_person, act, email=email, name=name, language="en", password=PASSWORD)
-    db.run(members.add_seat, act, person_id=person.id, member_id=member and member.id, roles=roles)
+    person = db.run(create_person, act, email=email, name=name, language="en", password=PASSWORD)
+    db.run(add_seat, act, person_id=person.id, member_id=member and member.id, roles=roles)
     browser = Browser(app)
     browser.sign_in(email, PASSWORD)
     return browser
@@ -176,7 +178,7 @@ def test_authority_pages_block_self_claim_self_verification_and_wrong_roles(app,
 
 def _post_verification(browser, claim_path):
     token = browser.token("/account")
-    digest = db.read(members.get_claim, system_actor(NOW), claim_id=claim_path[-32:]).digest
+    digest = db.read(get_claim, system_actor(NOW), claim_id=claim_path[-32:]).digest
     response = browser.client.post(
         claim_path + "/decide",
         data={"decide-csrf_token": token, "csrf_token": token, "decide-shown": digest, "do": "verify"},
@@ -200,7 +202,7 @@ def test_sole_manager_hands_over_seat_on_page_and_is_signed_out(app, staff, comp
     successor = Browser(app)
     successor.post(link, answer="accept", name="次 花子", password=PASSWORD)
     assert "/sign-in" in boss.where("/account")
-    people = db.read(members.list_seats, system_actor(NOW), member_id=member.id)
+    people = db.read(list_seats, system_actor(NOW), member_id=member.id)
     assert ("次 花子", {Role.manager}) in [(user_seat.person_name, user_seat.roles) for user_seat in people]
 
 
@@ -208,7 +210,7 @@ def test_rules_page_enables_two_person_rule(staff):  # noqa: F811
     text = staff.get("/settings/rules")
     digest = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
     staff.post("/settings/rules", shown=digest, two_people="y")
-    assert db.read(lambda s, _a: members.get_association(s).settings["two_people"], system_actor(NOW)) is True
+    assert db.read(lambda s, _a: get_association(s).settings["two_people"], system_actor(NOW)) is True
 
 
 @pytest.mark.variation
@@ -224,7 +226,5 @@ def test_only_staff_can_authorize_successor(app, staff, company, tmp_path, by_st
     browser.post(path, email="next@mizuki.example", name="Nao Oda", authority=basis)
     link = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[-1]}"
     Browser(app).post(link, answer="accept", name="Nao Oda", password=PASSWORD)
-    signers = [
-        user for user in db.fetch(members.list_active_seats, member.id) if Role.signatory in user.roles
-    ]
+    signers = [user for user in db.fetch(list_active_seats, member.id) if Role.signatory in user.roles]
     assert [(user.person_name, user.standing.vouched) for user in signers] == [("Nao Oda", True)] * can_sign

@@ -11,8 +11,11 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.invitations.service import list_invitations
+from portal.members.registry.saved_columns import get_saved_columns
+from portal.members.registry.service import get_association, list_members, set_association
+from portal.members.seats.service import add_seat, list_seats, load_seat
 from tests.identity.pages import Browser, PageValidator, small_app
 from tests.members.conftest import ASSOCIATION, PASSWORD, make_member, read_invitation_tokens
 from tests.support.sessions import restore_step_up
@@ -25,16 +28,14 @@ CSV = "slug,name_en,name_ja,name_kana,category,country,contact_email,works\nkumo
 def app(database, tmp_path):
     act = system_actor(NOW)
     app = small_app(tmp_path)
-    db.run(members.set_association, act, **ASSOCIATION)
+    db.run(set_association, act, **ASSOCIATION)
     for email, roles in (
         ("sakura@alliance.example", [Role.administrator, Role.case_manager]),
         ("iris@alliance.example", [Role.auditor, Role.officer]),
     ):
-        person = db.run(
-            identity.create_person, act, email=email, name="雲野 さくら", language="en", password=PASSWORD
-        )
+        person = db.run(create_person, act, email=email, name="雲野 さくら", language="en", password=PASSWORD)
         db.run(
-            members.add_seat,
+            add_seat,
             act,
             person_id=person.id,
             member_id=None,
@@ -58,10 +59,8 @@ def anonymous(app):
 
 def sign_in_member_user(app, member, *roles, email="aya@mizuki.example"):
     act = system_actor(NOW)
-    person = db.run(
-        identity.create_person, act, email=email, name="水城 彩", language="ja", password=PASSWORD
-    )
-    db.run(members.add_seat, act, person_id=person.id, member_id=member.id, roles=roles, authority="Director")
+    person = db.run(create_person, act, email=email, name="水城 彩", language="ja", password=PASSWORD)
+    db.run(add_seat, act, person_id=person.id, member_id=member.id, roles=roles, authority="Director")
     browser = Browser(app)
     browser.sign_in(email, PASSWORD)
     return browser
@@ -157,7 +156,7 @@ def test_lapsed_member_leaves_only_through_the_choice_in_the_preview(staff, chan
         < page.index("Apply changes")
     )
     assert f"{result}: Wren Ltd" in submit_preview(staff, page, **changes)
-    assert len(db.read(members.list_members, system_actor(NOW))) == count
+    assert len(db.read(list_members, system_actor(NOW))) == count
 
 
 def answer_all(page, answer):
@@ -165,7 +164,7 @@ def answer_all(page, answer):
 
 
 def list_contacts():
-    listed = db.read(members.list_members, system_actor(NOW))
+    listed = db.read(list_members, system_actor(NOW))
     return [(one.names, one.contact_name, one.contact_email) for one in listed]
 
 
@@ -242,7 +241,7 @@ def test_import_with_a_changed_status_is_previewed_again_with_its_decisions(staf
     page = submit_preview(staff, page, current=["Active", "Lapsed"], **{"company-4": "out"})
     assert "Nothing has been imported yet" in page
     submit_preview(staff, page)
-    assert {one.names["en"] for one in db.read(members.list_members, system_actor(NOW))} == {
+    assert {one.names["en"] for one in db.read(list_members, system_actor(NOW))} == {
         "Otter Ltd",
         "Wren Ltd",
     }
@@ -270,7 +269,7 @@ def test_member_import_column_mapping_can_be_changed_and_is_saved(staff):
     page = send(200, page, **{"column-0": "name_en", "column-1": "contact_email"})
     send(303, page, "/members/import/confirm")
     assert "Étoile Films" in staff.get("/members")
-    saved = db.read(lambda session, _: members.get_saved_columns(session, "members"), system_actor(NOW))
+    saved = db.read(lambda session, _: get_saved_columns(session, "members"), system_actor(NOW))
     assert [*saved.values()] == ["name_en"]
     data = b"Rights holder,contact_email,Country\nLune Films,,FR\n"
     assert "Lune Films" in send(200, send(422), **{"answer-0": "0"})
@@ -323,7 +322,7 @@ def test_staff_resend_and_revoke_invitation_on_member_page(staff, anonymous, tmp
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="en")
     act = system_actor(NOW)
-    invitation = db.read(members.list_invitations, act, member_id=member.id)[0]
+    invitation = db.read(list_invitations, act, member_id=member.id)[0]
     (old_token,) = read_invitation_tokens(tmp_path / "outbox")
     staff.post(f"/invitations/{invitation.id}/resend", page=f"/members/{member.id}")
     (new_token,) = set(read_invitation_tokens(tmp_path / "outbox")) - {old_token}
@@ -392,7 +391,7 @@ def test_invitee_refers_colleague_and_staff_invite_the_colleague(app, staff, ano
     staff.post(f"{invitation_path}/named", page=invitation_path)
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 2
     assert "suggested inviting" not in staff.get("/")
-    rows = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
+    rows = db.read(list_invitations, system_actor(NOW), member_id=member.id)
     assert "山田 一郎" in staff.get(f"/invitations/{rows[0].id}")  # The history shows the first invitee.
 
 
@@ -400,7 +399,7 @@ def test_invitee_refers_colleague_and_staff_invite_the_colleague(app, staff, ano
 def test_invitation_reminders_can_be_turned_off_and_on(staff, tmp_path):
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
-    (invitation,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
+    (invitation,) = db.read(list_invitations, system_actor(NOW), member_id=member.id)
     path = f"/invitations/{invitation.id}"
     assert "Next reminder:" in staff.get(path)
     staff.post(f"{path}/reminders", page=path, remind="no")
@@ -414,7 +413,7 @@ def test_correcting_invitation_address_revokes_old_link_and_sends_new_one(staff,
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
     (old_token,) = read_invitation_tokens(tmp_path / "outbox")
-    (invitation,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
+    (invitation,) = db.read(list_invitations, system_actor(NOW), member_id=member.id)
     path = f"/invitations/{invitation.id}/address"
     assert "Enter a different email address." in staff.post(path, 422, email="X@mizuki.example", name="")
     assert "not a valid email address" in staff.post(path, 422, email="nobody", name="")
@@ -432,13 +431,13 @@ def test_seat_page_omits_signatory_role_and_requires_step_up_to_end_seat(app, st
     clerk = sign_in_member_user(app, member, Role.viewer, email="clerk@mizuki.example")
     seat = next(
         candidate
-        for candidate in db.read(members.list_seats, system_actor(NOW), member_id=member.id)
+        for candidate in db.read(list_seats, system_actor(NOW), member_id=member.id)
         if candidate.email.startswith("clerk")
     )
     path = f"/seats/{seat.id}"
     assert 'value="signatory"' not in manager.get(path)  # There is no checkbox for the signatory role.
     manager.post(path, 422, roles=["viewer", "signatory"], do="save")
-    assert db.read(lambda s, _a: members.load_seat(s, seat.id), system_actor(NOW)).granted == {Role.viewer}
+    assert db.read(lambda s, _a: load_seat(s, seat.id), system_actor(NOW)).granted == {Role.viewer}
     restore_step_up(app)
     assert 'name="password"' in manager.get(path)
     response = manager.client.post(
@@ -506,7 +505,7 @@ def test_administrator_edits_association_and_invites_staff(staff):
     staff.post("/association/edit", 422, **{**fields, "code": "x"})
 
     def settings():
-        return db.read(lambda s, _a: members.get_association(s).settings, system_actor(NOW))
+        return db.read(lambda s, _a: get_association(s).settings, system_actor(NOW))
 
     assert not settings().get("members_get_addressee_edition")
     assert "checked" not in staff.get("/settings/rules").partition("<main")[2].partition("</main>")[0]

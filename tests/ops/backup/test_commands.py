@@ -12,7 +12,7 @@ from click.testing import CliRunner
 from portal import db
 from portal.app import create_app
 from portal.cli.backup import restore
-from portal.config import from_environment
+from portal.config.environment import from_environment
 from tests.support.servers import running_portal
 
 

@@ -12,7 +12,7 @@ from portal.audit import log
 from portal.core.actor import system_actor
 from portal.core.errors import PortalError
 from portal.core.permissions import Role
-from portal.members import service as members
+from portal.members.registry.service import set_association
 from portal.ops.backup import download, key_encryption
 from portal.ops.backup.archive import open_backup_archive
 from portal.ops.backup.recovery import recover_from_backup
@@ -34,7 +34,7 @@ FIELDS = {"key_password": PASSPHRASE, "repeat_password": PASSPHRASE}
 @pytest.fixture
 def open_portal(sqlite_database, tmp_path):
     stamp_head_revision(sqlite_database)
-    db.run(members.set_association, SYSTEM, **ASSOCIATION, language="en", settings={"assurance": "standard"})
+    db.run(set_association, SYSTEM, **ASSOCIATION, language="en", settings={"assurance": "standard"})
     add_staff("hana@alliance.example", Role.administrator, password=PASSWORD)
 
     def open_with(**settings):

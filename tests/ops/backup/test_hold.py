@@ -33,7 +33,6 @@ from portal.ops.backup import recovery as backup_recovery
 from portal.ops.backup.running_mark import remove_mark, write_mark
 from portal.ops.monitoring import checks
 from portal.ops.system.records import Operation, Record
-from portal.signoffs import service as signoffs
 from portal.signoffs.rounds import closing
 from portal.worker import make_worker
 from tests.application.small_app import client_of, small_app, submit
@@ -117,7 +116,7 @@ def test_hold_records_answers_but_closes_and_signs_nothing_until_denied(scenario
     assert set(fetch_all("SELECT attempts FROM message WHERE template = 'signoffs/receipt'")) == {0}
     assert not db.read(schedule.is_backup_due, now(), settings=installation.settings)
     with pytest.raises(Conflict, match=HELD):
-        db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+        db.run(closing.close_round, scenario.staff, round_id=scenario.round.id)
     with pytest.raises(Conflict, match=HELD):
         create.create_backup(tmp_path / "held.rensho", now(), house=installation)
 
@@ -219,7 +218,7 @@ def test_recovery_keeps_answers_given_during_the_hold_and_starts_a_new_series(sc
     )
     assert result.series in webhook_id
     scenario.round = db.run(
-        signoffs.close_round, scenario.staff, round_id=scenario.round.id, answers_checked=True
+        closing.close_round, scenario.staff, round_id=scenario.round.id, answers_checked=True
     )
     scenario.countersign()
     assert result.series in reserve(scenario, house).reference

@@ -18,7 +18,7 @@ from portal.api.webhooks import delivery as webhook_delivery
 from portal.api.webhooks import service as webhooks
 from portal.audit import integrity, keys, log, recovery
 from portal.audit.commitment import KEY_CHANGED
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, PortalError, ValidationError
 from portal.core.ids import new_id
@@ -105,7 +105,7 @@ def open_next_vote(scenario) -> None:
     )
     for member_id in scenario.member_ids:
         arguments = {"campaign_id": scenario.campaign_id, "member_id": member_id, "join": True}
-        db.run(campaigns.answer_invitation, system(), **arguments)
+        db.run(answer_invitation, system(), **arguments)
     scenario.publish("First version.")
     scenario.open(deadline=scenario.staff.at + timedelta(days=2))
 

@@ -16,7 +16,7 @@ import sqlalchemy as sa
 from portal import db
 from portal.audit import integrity, log, recovery
 from portal.audit.hold import find_hold, is_recovery_due
-from portal.config import from_environment
+from portal.config.environment import from_environment
 from portal.core.actor import system_actor
 from portal.letters import service as letters
 from portal.letters.installation import open_installation
@@ -24,7 +24,7 @@ from portal.letters.issuance import service as issuance
 from portal.letters.verification import service as verification
 from portal.letters.verification.verdict import VerificationStatus
 from portal.ops.backup import restored_disk
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import close_round
 from tests.cli.runner import build_environment, restoring_globals, run_command
 from tests.support.queued_mail import list_mail
 from tests.support.server_clock import shared_clock
@@ -92,7 +92,7 @@ class Host:
     def issue(self, scenario):
         """Close, countersign and number the letter, let the portal seal it, and return its reference."""
         staff = scenario.staff
-        scenario.round = db.run(signoffs.close_round, staff, round_id=scenario.round.id, answers_checked=True)
+        scenario.round = db.run(close_round, staff, round_id=scenario.round.id, answers_checked=True)
         scenario.countersign()
         house = open_installation(self.settings)
         issue = db.run(

@@ -10,13 +10,14 @@ import pytest
 from portal import db
 from portal.audit import log
 from portal.audit.keys import load_or_make_signer
-from portal.config import InvalidSettingError, from_environment
+from portal.config.environment import from_environment
+from portal.config.variables import InvalidSettingError
 from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.jobs import queue
 from portal.jobs.registry import JobRegistry, Lane
 from portal.letters.installation import open_installation as reopen_installation
-from portal.members import service as members
+from portal.members.registry.service import set_association
 from portal.ops import jobs
 from portal.ops.backup import checkpoint_copy, ownership, recovery, restored_disk, schedule
 from portal.ops.backup.archive import open_backup_archive
@@ -46,7 +47,7 @@ def installation(sqlite_database, tmp_path, folder):
 def open_installation(tmp_path, folder, *, is_set_up=True):
     if is_set_up:
         details = {"names": {"en": "Association"}, "address": {}, "contact": "office@fca.example"}
-        db.run(members.set_association, system_actor(NOON), code="FCA", **details)
+        db.run(set_association, system_actor(NOON), code="FCA", **details)
     return open_test_installation(
         tmp_path / "data", backup_dir=folder, backup_keep=2, backup_passphrase=PASSPHRASE
     )

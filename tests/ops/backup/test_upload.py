@@ -15,7 +15,8 @@ from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import PortalError
 from portal.letters.installation import open_installation
-from portal.members import service as members
+from portal.members.registry.service import find_association, set_association
+from portal.members.setup.first_run import check_setup_link, create_setup_link
 from portal.ops.backup import dump, handover, key_encryption, restore, rollback, upload
 from portal.ops.backup.archive import BACKUP_FORMAT
 from portal.ops.backup.create import create_backup
@@ -35,7 +36,7 @@ class Site:
         app = small_app(folder)
         self.browser, self.installation = Browser(app), app.extensions[INSTALLATION_KEY]
         self.settings = self.installation.settings
-        self.token = db.run(members.create_setup_link, SYSTEM)
+        self.token = db.run(create_setup_link, SYSTEM)
         self.path = f"/setup/{self.token}/restore"
 
     def send(self, data: bytes, status: int, passphrase: str = PASSPHRASE) -> str:
@@ -81,7 +82,7 @@ def read_keys(settings):
 @pytest.mark.parametrize("is_set_up", [False, True])
 def test_body_is_not_read_without_a_valid_setup_link(site, is_set_up):
     if is_set_up:
-        db.run(members.set_association, SYSTEM, **ASSOCIATION, language="en")
+        db.run(set_association, SYSTEM, **ASSOCIATION, language="en")
     body = io.BytesIO(b'--x\r\nContent-Disposition: form-data; name="file"; filename="a"\r\n\r\na\r\n--x--')
     response = site.browser.client.post(
         site.path if is_set_up else "/setup/wrong/restore",
@@ -128,9 +129,9 @@ def test_page_names_the_command_if_another_server_runs_the_site(site):
 
 def test_restore_leaves_an_installation_that_was_set_up_meanwhile(site, pipe):
     site.send(site.build_backup(), 303)
-    db.run(members.set_association, SYSTEM, **ASSOCIATION, language="en")
+    db.run(set_association, SYSTEM, **ASSOCIATION, language="en")
     upload.restore_upload(site.installation, SYSTEM, handover.receive_upload(pipe).passphrase, Mock())
-    assert db.read(members.find_association, SYSTEM) is not None
+    assert db.read(find_association, SYSTEM) is not None
     assert "already contains data" in str(rollback.read_failure(site.settings))
 
 
@@ -171,7 +172,7 @@ def test_late_failure_and_kill_are_undone_and_the_next_attempt_succeeds(
     sqlite_database, installation, create_empty_installation, tmp_path, monkeypatch, kind
 ):
     stamp_head_revision(sqlite_database)
-    db.run(members.set_association, SYSTEM, **ASSOCIATION, language="en")
+    db.run(set_association, SYSTEM, **ASSOCIATION, language="en")
     encrypt = key_encryption.encrypt_key_files
     monkeypatch.setattr(  # A name in the archive must not lead out of the keys folder.
         key_encryption, "encrypt_key_files", lambda files, words: encrypt(files | {"../out": b""}, words)
@@ -179,7 +180,7 @@ def test_late_failure_and_kill_are_undone_and_the_next_attempt_succeeds(
     create_backup(tmp_path / "backup", SYSTEM, house=installation, passphrase=PASSPHRASE)
     settings = replace(create_empty_installation(kind).settings, database_url=db.get_database().url)
     db.run_migrations(db.get_database())
-    token, keys = db.run(members.create_setup_link, SYSTEM), read_keys(settings)
+    token, keys = db.run(create_setup_link, SYSTEM), read_keys(settings)
 
     def attempt():
         rollback.get_upload_path(settings).write_bytes((tmp_path / "backup").read_bytes())
@@ -201,11 +202,11 @@ def test_late_failure_and_kill_are_undone_and_the_next_attempt_succeeds(
             attempt()
     assert rollback.undo_interrupted_restore(settings)
     assert "The server stopped" in str(rollback.read_failure(settings))
-    db.read(members.check_setup_link, SYSTEM, token=token)
+    db.read(check_setup_link, SYSTEM, token=token)
     assert (read_keys(settings), list(open_installation(settings).files.digests())) == (keys, [])
 
     attempt()
     assert not rollback.undo_interrupted_restore(settings)
-    assert db.read(members.find_association, SYSTEM) is not None
+    assert db.read(find_association, SYSTEM) is not None
     db.fetch(log.require_consistent, open_installation(settings).log_key)
     assert not (settings.data_dir / "out").exists()

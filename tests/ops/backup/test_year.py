@@ -9,12 +9,12 @@ import pytest
 
 from portal import db
 from portal.audit import log
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from portal.letters.installation import open_installation
-from portal.members import service as members
+from portal.members.seats.service import add_seat
 from portal.ops import alerts
 from portal.ops.backup import download, recovery, restored_disk, schedule
 from portal.ops.backup.running_mark import write_mark
@@ -49,7 +49,7 @@ def issue_letter(scenario, installation, act, *, is_first):
         )
         for member_id in scenario.member_ids:
             db.run(
-                campaigns.answer_invitation,
+                answer_invitation,
                 act,
                 campaign_id=scenario.campaign_id,
                 member_id=member_id,
@@ -70,8 +70,8 @@ def test_every_alert_in_a_year_has_a_true_cause(sqlite_database, make_scenario, 
     start = datetime.now(UTC)
     scenario = make_scenario(2, officers=1, at=start)
     act = system_actor(start)
-    person = db.run(identity.create_person, act, email="aya@fca.example", name="Aya", language="en")
-    db.run(members.add_seat, act, person_id=person.id, member_id=None, roles=[Role.administrator])
+    person = db.run(create_person, act, email="aya@fca.example", name="Aya", language="en")
+    db.run(add_seat, act, person_id=person.id, member_id=None, roles=[Role.administrator])
     worker, notices, emails = make_worker(installation), {}, []
     issue_letter(scenario, installation, act, is_first=True)
     summary = schedule.create_backup(tmp_path / "nightly", act, house=installation)

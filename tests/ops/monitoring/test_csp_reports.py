@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from portal import config, db
+from portal import db
 from portal.ops.monitoring import csp_reports
 from portal.ops.monitoring.csp_reports import MAX_REPORT_BYTES, CspLogThrottle, CspViolation
 from portal.web.responses import CONTENT_SECURITY_POLICY, CSP_REPORT_PATH, SECURITY_HEADERS
@@ -49,7 +49,7 @@ REPORTING_API_BODY = [
 
 @pytest.fixture
 def app(database, tmp_path, monkeypatch):
-    monkeypatch.setattr(config.settings, "SHARED_MEMORY_DIR", tmp_path)
+    monkeypatch.setattr("portal.config.settings.SHARED_MEMORY_DIR", tmp_path)
     yield small_app(tmp_path / "data", metrics_token=METRICS_TOKEN)
     db.set_use_case_observer(None)
 

@@ -9,7 +9,8 @@ from dataclasses import replace
 import pytest
 
 from portal import db
-from portal.config import InvalidSettingError, from_environment
+from portal.config.environment import from_environment
+from portal.config.variables import InvalidSettingError
 from portal.core.ids import new_id
 from portal.jobs import queue
 from portal.ops.monitoring import log_format

@@ -9,9 +9,9 @@ from datetime import timedelta
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from portal import config, db
+from portal import db
 from portal.audit import log
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.core.actor import system_actor
 from portal.core.errors import NotFound
 from portal.jobs import queue
@@ -26,7 +26,9 @@ TOKEN = "a-token-for-prometheus-" + "7" * 20
 
 @pytest.fixture(autouse=True)
 def isolate_metrics(monkeypatch, tmp_path):
-    monkeypatch.setattr(config.settings, "SHARED_MEMORY_DIR", tmp_path)  # Keep out of the real shared memory.
+    monkeypatch.setattr(
+        "portal.config.settings.SHARED_MEMORY_DIR", tmp_path
+    )  # Keep out of the real shared memory.
     yield
     db.set_use_case_observer(None)
 

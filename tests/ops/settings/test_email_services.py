@@ -16,7 +16,7 @@ from portal.core.actor import system_actor
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
-from portal.members import service as members
+from portal.members.registry.service import set_association
 from portal.notifications import delivery, outbox
 from portal.notifications.models import Message
 from portal.ops.settings import changes, mail_check, store, views
@@ -52,9 +52,7 @@ def sign_in(app) -> Browser:
 
 @pytest.fixture
 def app(sqlite_database, tmp_path):
-    db.run(
-        members.set_association, system(), **ASSOCIATION, language="en", settings={"assurance": "standard"}
-    )
+    db.run(set_association, system(), **ASSOCIATION, language="en", settings={"assurance": "standard"})
     add_staff(ADMIN, Role.administrator, Role.case_manager, password=PASSWORD)
     return small_app(tmp_path, trusted_proxies=1, private_servers=True)
 

@@ -15,7 +15,7 @@ from portal.letters.register.certificates import build_seal_pem
 from portal.letters.seal.signer import SealKeyError
 from portal.letters.verification.service import get_seal_certificates
 from portal.letters.verification.signature import PinnedCertificate, find_signatures, verify_signature
-from portal.members import service as members
+from portal.members.setup.first_run import SetupAnswers, complete_setup, create_setup_link
 from portal.notifications import delivery, mailer
 from portal.ops.jobs import register_jobs
 from portal.ops.settings import changes, seals, store
@@ -98,7 +98,7 @@ def test_nothing_is_sealed_with_unreadable_settings(scenario, installation, issu
 
 def test_setup_creates_one_seal_in_the_name_of_the_association(sqlite_database, installation):
     name = "一般社団法人架空コンテンツ協会"
-    answers = members.SetupAnswers(
+    answers = SetupAnswers(
         name="Hana Sato",
         email="hana@alliance.example",
         password=PASSWORD,
@@ -107,7 +107,7 @@ def test_setup_creates_one_seal_in_the_name_of_the_association(sqlite_database, 
         timezone="Asia/Tokyo",
         officer_title="会長",
     )
-    db.run(members.complete_setup, SYSTEM, token=db.run(members.create_setup_link, SYSTEM), answers=answers)
+    db.run(complete_setup, SYSTEM, token=db.run(create_setup_link, SYSTEM), answers=answers)
     jobs = JobRegistry()
     register_jobs(jobs, installation)
     jobs.create_worker(Lane.fast).drain(SYSTEM.at)

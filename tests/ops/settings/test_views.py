@@ -8,13 +8,14 @@ from datetime import UTC, datetime, timedelta
 import pytest
 import sqlalchemy as sa
 
-from portal import config, db
+from portal import db
 from portal.audit import log
 from portal.cli.keys import renew
+from portal.config.environment import from_environment
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.jobs.models import Job
-from portal.members import service as members
+from portal.members.registry.service import set_association
 from portal.notifications import delivery, mailer, outbox
 from portal.notifications.queue_status import get_queue_status
 from portal.ops.settings import store, views
@@ -42,7 +43,7 @@ ACCOUNT = {**MAIL, "user": "office@alliance.example", "smtp_password": SECRET}
 
 @pytest.fixture
 def open_portal(sqlite_database, tmp_path):
-    db.run(members.set_association, SYSTEM, **ASSOCIATION, language="en", settings={"assurance": "standard"})
+    db.run(set_association, SYSTEM, **ASSOCIATION, language="en", settings={"assurance": "standard"})
     add_staff(ADMIN, Role.administrator, Role.case_manager, password=PASSWORD)
 
     def open_with(**changes) -> Browser:
@@ -231,7 +232,7 @@ def test_environment_overrides_stored_settings_and_its_secrets_are_not_shown(ope
 
 def test_any_mail_environment_variable_disables_stored_email_settings(tmp_path):
     def accepts(**env) -> bool:
-        return config.from_environment({"RENSHO_DATA": str(tmp_path), **env}).accepts_stored_mail
+        return from_environment({"RENSHO_DATA": str(tmp_path), **env}).accepts_stored_mail
 
     assert accepts()
     assert accepts(RENSHO_MAIL_RATE="")
@@ -375,7 +376,7 @@ def test_stored_settings_survive_a_new_secret_key(browser):
 
 @pytest.mark.variation
 def test_existing_seal_is_kept_until_it_is_replaced(browser):
-    db.run(members.set_association, SYSTEM, **ASSOCIATION, language="en", with_seal=True)
+    db.run(set_association, SYSTEM, **ASSOCIATION, language="en", with_seal=True)
     assert db.fetch(lambda session: session.scalars(sa.select(Job).filter_by(kind="seal.create")).all()) == []
     assert "/settings/seal/replace" in browser.get("/settings/seal")
 

@@ -15,10 +15,10 @@ from portal.core.errors import Forbidden
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from portal.jobs import queue
 from portal.lib.storage.store import FileStore
-from portal.members import service as members
+from portal.members.seats.service import add_seat
 from portal.notifications import delivery, outbox
 from portal.ops.monitoring import checks
 from portal.ops.monitoring.checks import Level
@@ -56,12 +56,8 @@ def installation(app):
 
 @pytest.fixture
 def client(app):
-    person = db.run(
-        identity.create_person, system_now(), email="admin@association.example", name="Aya", language="en"
-    )
-    seat = db.run(
-        members.add_seat, system_now(), person_id=person.id, member_id=None, roles=[Role.administrator]
-    )
+    person = db.run(create_person, system_now(), email="admin@association.example", name="Aya", language="en")
+    seat = db.run(add_seat, system_now(), person_id=person.id, member_id=None, roles=[Role.administrator])
     return client_for(app, person.id, seat.id)
 
 

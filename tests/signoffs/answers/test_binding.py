@@ -16,12 +16,15 @@ from portal.evidence import service as evidence
 from portal.letters.issuance import snapshot
 from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
-from portal.members import service as members
-from portal.notifications import delivery
+from portal.members.seats.service import end_seat, list_active_seats
+from portal.notifications.content.rendering import render_email
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.reservations import answer_reservation, lift_reservation
+from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.receipts.document import verify_receipt
-from portal.signoffs.rounds.closing import close_round_if_due
+from portal.signoffs.rounds.closing import abandon_letter, cancel_round, close_round_if_due
 from portal.signoffs.rounds.frame import digest_frame
+from portal.signoffs.tally import current_signoffs
 from tests.letters.world import open_test_installation
 from tests.signoffs.scenario import AT, DUE, LATER
 from tests.signoffs.test_emails import MAIL
@@ -107,7 +110,7 @@ def test_signing_or_countersigning_with_wrong_frame_digest_is_rejected(scenario)
     scenario.carry()
     with pytest.raises(StaleDataError, match="the exhibits or the order of signatories"):
         db.run(
-            signoffs.countersign_letter,
+            countersign_letter,
             scenario.officers[0],
             round_id=scenario.round.id,
             revision_digest=scenario.round.revision_digest,
@@ -122,15 +125,15 @@ def test_user_whose_seat_ended_cannot_sign_withdraw_or_countersign(scenario):
     scenario.open()
     member_id = scenario.member_ids[0]
     scenario.sign(0)
-    (seat,) = db.read(lambda s, _a: members.list_active_seats(s, member_id, Role.signatory), scenario.staff)
-    db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
+    (seat,) = db.read(lambda s, _a: list_active_seats(s, member_id, Role.signatory), scenario.staff)
+    db.run(end_seat, system_actor(AT), seat_id=seat.id)
     with pytest.raises(Forbidden, match="no longer have permission"):
         scenario.sign(0, "abstain")
     with pytest.raises(Forbidden, match="no longer have permission"):
         scenario.withdraw(0)
     scenario.carry(1, 2)
-    (seat, _) = db.read(lambda s, _a: members.list_active_seats(s, None, Role.officer), scenario.staff)
-    db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
+    (seat, _) = db.read(lambda s, _a: list_active_seats(s, None, Role.officer), scenario.staff)
+    db.run(end_seat, system_actor(AT), seat_id=seat.id)
     ended_index = next(
         n for n, officer in enumerate(scenario.officers) if officer.person_id == seat.person_id
     )
@@ -150,7 +153,7 @@ def test_leaving_campaign_and_opening_round_lock_same_campaign_row(scenario, mon
         lambda s, campaign_id: (locked_ids.append(campaign_id), lock_campaign(s, campaign_id)),
     )
     scenario.open(requests=False)  # Sending requests takes the lock too.
-    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Done.")
+    db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="Done.")
     manager = replace(
         scenario.signatories[scenario.member_ids[0]], roles=frozenset({Role.signatory, Role.manager})
     )
@@ -169,14 +172,14 @@ def test_lifting_reservation_requires_digest_of_latest_reply(scenario):
     signatory = scenario.signatories[scenario.member_ids[0]]
 
     def answer(text):
-        return db.run(signoffs.answer_reservation, scenario.staff, reservation_id=reservation.id, answer=text)
+        return db.run(answer_reservation, scenario.staff, reservation_id=reservation.id, answer=text)
 
     first = answer("We make it softer.")
     second = answer("We leave it as it is.")
     for digest in (reservation.digest, first.digest, ""):
         with pytest.raises(StaleDataError, match="reply has changed"):
-            db.run(signoffs.lift_reservation, signatory, reservation_id=reservation.id, shown=digest)
-    lifted = db.run(signoffs.lift_reservation, signatory, reservation_id=reservation.id, shown=second.digest)
+            db.run(lift_reservation, signatory, reservation_id=reservation.id, shown=digest)
+    lifted = db.run(lift_reservation, signatory, reservation_id=reservation.id, shown=second.digest)
     assert lifted.state == "lifted"
 
 
@@ -189,16 +192,16 @@ def test_numbered_letter_cannot_be_abandoned(scenario):
     scenario.countersign()
     scenario.freeze()
     with pytest.raises(Conflict, match="already has a reference number"):
-        db.run(signoffs.abandon_letter, scenario.staff, letter_id=scenario.letter_id)
+        db.run(abandon_letter, scenario.staff, letter_id=scenario.letter_id)
     letter = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id)
     assert letter.abandoned_at is None
     with pytest.raises(Forbidden):
-        db.run(signoffs.abandon_letter, scenario.officers[0], letter_id=scenario.letter_id)
+        db.run(abandon_letter, scenario.officers[0], letter_id=scenario.letter_id)
 
 
 def test_abandoning_letter_cancels_open_vote(scenario):
     scenario.open()
-    db.run(signoffs.abandon_letter, scenario.staff, letter_id=scenario.letter_id)
+    db.run(abandon_letter, scenario.staff, letter_id=scenario.letter_id)
     view = scenario.now()
     assert (view.state, view.close_code, view.close_reason) == ("cancelled", "abandoned", None)
 
@@ -220,8 +223,8 @@ def test_automatic_cancellation_records_reason_and_explains_it_in_email(scenario
         query = sa.select(table.c.context).where(table.c.template == "signoffs/cancelled")
         contexts = session.scalars(query).all()
     assert len(contexts) == 3
-    assert expected in delivery.render_email("signoffs/cancelled", "en", contexts[0], MAIL)[1]
-    assert "None" not in delivery.render_email("signoffs/cancelled", "ja", contexts[0], MAIL)[1]
+    assert expected in render_email("signoffs/cancelled", "en", contexts[0], MAIL)[1]
+    assert "None" not in render_email("signoffs/cancelled", "ja", contexts[0], MAIL)[1]
 
 
 # --- Names in the rule ---
@@ -270,9 +273,7 @@ def test_changed_works_list_is_reported_despite_wrong_password(site):  # noqa: F
     site.scenario.submissions[signer.member_id] = make_submission(9, 2)
     page = site.post(signer, path, 422, **SIGN, submission=digest, password="wrong").get_data(as_text=True)
     assert "Your works list has changed. Check it before answering." in page
-    assert not db.read(
-        lambda session, act: signoffs.current_signoffs(session, round_id, act.at), site.scenario.staff
-    )
+    assert not db.read(lambda session, act: current_signoffs(session, round_id, act.at), site.scenario.staff)
 
 
 @pytest.mark.integration
@@ -303,11 +304,11 @@ def test_lift_reservation_page_rejects_stale_form_and_shows_new_reply(site):  # 
     sign_path = f"/rounds/{round_id}/sign"
     choice = {**SIGN, "decision": "approve_with_reservation", "section": "law", "reservation": "Softer."}
     site.post(signer, sign_path, **choice)
-    current = db.read(lambda session, act: signoffs.current_signoffs(session, round_id, act.at), staff)
+    current = db.read(lambda session, act: current_signoffs(session, round_id, act.at), staff)
     reservation = current[signer.member_id].reservation
     path = f"/rounds/{round_id}/reservations/{reservation.id}/lift"
     old_digest = re.search(r'name="shown"[^>]*value="([^"]*)"', site.get(signer, path)).group(1)
-    db.run(signoffs.answer_reservation, staff, reservation_id=reservation.id, answer="We leave it.")
+    db.run(answer_reservation, staff, reservation_id=reservation.id, answer="We leave it.")
     page = site.post(signer, path, 422, shown=old_digest).get_data(as_text=True)
     assert page.count("reply has changed. Read the updated reply.") == 1
     assert "We leave it." in page

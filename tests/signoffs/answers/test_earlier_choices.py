@@ -7,10 +7,10 @@ import pytest
 from portal import db
 from portal.core.digest import digest_of
 from portal.members.models import Merged
-from portal.signoffs import service as signoffs
 from portal.signoffs.answers.history import get_earlier_consents
 from portal.signoffs.consents import Naming
 from portal.signoffs.models import Signoff
+from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.sign_on import supporters
 from portal.signoffs.voiding.service import void_approval
 from tests.signoffs.scenario import AT, CONSENTS, make_answer
@@ -37,7 +37,7 @@ def get_stored_naming(accepted):
 
 def test_sign_on_answer_keeps_members_narrower_choice_but_explicit_consents_widen_it(scenario):
     scenario.sign(0, consents=UNNAMED)
-    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="A new deadline.")
+    db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="A new deadline.")
     target = {"round_id": scenario.open().id, "member_id": scenario.member_ids[0]}
     answer = make_answer("Company 0", scenario.shown(target["member_id"]))
     accepted = db.run(supporters.accept_as_member, scenario.staff, **target, answer=answer)

@@ -8,6 +8,7 @@ import pytest
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.choices import load_choices
+from portal.campaigns.letter_options import LetterOptions
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Forbidden, StaleDataError, ValidationError
 from portal.core.permissions import Role
@@ -15,14 +16,14 @@ from portal.members.models import Merged
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.later_naming import limit_naming
 from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
-from portal.works.service import ScheduleRow
+from portal.works.dto import ScheduleRow
 from tests.signoffs.scenario import AT, CONSENTS
 
 pytestmark = pytest.mark.both_databases
 
 
 def sign_all(scenario, *, issuers=()):
-    options = {"options": campaigns.LetterOptions(), "issuers": issuers}
+    options = {"options": LetterOptions(), "issuers": issuers}
     db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, **options)
     scenario.open(visibility="names", officers_needed=1)
     scenario.sign(0)

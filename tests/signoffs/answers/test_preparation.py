@@ -9,8 +9,11 @@ from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.members import service as members
-from portal.signoffs import service as signoffs
+from portal.members.registry.service import get_association, set_association
+from portal.members.seats.service import add_seat
+from portal.signoffs.answers.preparation import get_latest_prepared_answer, prepare_answer
+from portal.signoffs.rounds.closing import cancel_round
+from portal.signoffs.tally import current_signoffs
 from tests.conftest import make_actor
 from tests.members.conftest import make_person
 from tests.signoffs.scenario import AT, CONSENTS
@@ -23,9 +26,9 @@ def voting(scenario):
 
 
 def set_two_person_rule(scenario, enabled=True):
-    association = db.read(lambda s, _a: members.get_association(s), scenario.staff)
+    association = db.read(lambda s, _a: get_association(s), scenario.staff)
     db.run(
-        members.set_association,
+        set_association,
         system_actor(AT),
         names=association.names,
         code=association.code,
@@ -38,18 +41,18 @@ def set_two_person_rule(scenario, enabled=True):
 def add_colleague(scenario, *roles, member=0, name="Clerk"):
     person = make_person(f"{new_id()}@example.example", name)
     member_id = scenario.member_ids[member]
-    db.run(members.add_seat, system_actor(AT), person_id=person.id, member_id=member_id, roles=roles)
+    db.run(add_seat, system_actor(AT), person_id=person.id, member_id=member_id, roles=roles)
     return make_actor(*roles, person_id=person.id, person_name=name, member_id=member_id, at=AT)
 
 
 def prepare(scenario, act, decision="approve", **more):
     values = {"consents": CONSENTS, "shown": scenario.shown(act.member_id), **more}
-    return db.run(signoffs.prepare_answer, act, round_id=scenario.round.id, decision=decision, **values)
+    return db.run(prepare_answer, act, round_id=scenario.round.id, decision=decision, **values)
 
 
 def get_latest_prepared(scenario, member=0):
     return db.read(
-        lambda s, _a: signoffs.get_latest_prepared_answer(s, scenario.round.id, scenario.member_ids[member]),
+        lambda s, _a: get_latest_prepared_answer(s, scenario.round.id, scenario.member_ids[member]),
         scenario.staff,
     )
 
@@ -60,7 +63,7 @@ def test_prepared_answer_is_stored_but_not_counted(voting):
     prepared = prepare(voting, clerk)
     assert get_latest_prepared(voting) == prepared
     assert prepared.person_name == "Clerk"
-    assert db.read(lambda s, act: signoffs.current_signoffs(s, voting.round.id, act.at), voting.staff) == {}
+    assert db.read(lambda s, act: current_signoffs(s, voting.round.id, act.at), voting.staff) == {}
     assert get_latest_prepared(voting, 1) is None
     replacement = prepare(voting, clerk, "decline", reason="Not  ours.")
     assert get_latest_prepared(voting) == replacement
@@ -157,6 +160,6 @@ def test_preparing_answer_is_rejected_if_invalid_stale_unauthorized_or_late(voti
         prepare(voting, replace(voting.staff, member_id=None), shown=voting.shown(clerk.member_id))
     with pytest.raises(NotFound):
         prepare(voting, replace(clerk, member_id=new_id()), shown=voting.shown(clerk.member_id))
-    db.run(signoffs.cancel_round, voting.staff, round_id=voting.round.id, reason="x")
+    db.run(cancel_round, voting.staff, round_id=voting.round.id, reason="x")
     with pytest.raises(Conflict):
         prepare(voting, clerk)

@@ -9,7 +9,9 @@ from portal import db
 from portal.core.errors import Conflict, StaleDataError, ValidationError
 from portal.core.ids import new_id
 from portal.letters.issuance import service as issuance
-from portal.signoffs import service as signoffs
+from portal.signoffs.answers.reservations import answer_reservation, lift_reservation
+from portal.signoffs.answers.service import withdraw_signoff
+from portal.signoffs.rounds.closing import close_round, close_round_if_due
 from tests.signoffs.scenario import DEADLINE
 from tests.support.queued_mail import list_mail
 
@@ -28,12 +30,12 @@ def reserve(scenario, member, **kw):
 
 
 def reply(scenario, reservation, text="It is soft already."):
-    return db.run(signoffs.answer_reservation, scenario.staff, reservation_id=reservation.id, answer=text)
+    return db.run(answer_reservation, scenario.staff, reservation_id=reservation.id, answer=text)
 
 
 def lift(scenario, member, reservation, at=None):
     act = scenario.at(scenario.signatories[scenario.member_ids[member]], at)
-    return db.run(signoffs.lift_reservation, act, reservation_id=reservation.id, shown=reservation.digest)
+    return db.run(lift_reservation, act, reservation_id=reservation.id, shown=reservation.digest)
 
 
 def count_emails(template):
@@ -97,7 +99,7 @@ def test_staff_are_emailed_if_a_signature_is_withdrawn_after_closing(scenario):
     scenario.open("1")
     scenario.sign(0)
     scenario.sign(1)
-    db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    db.run(close_round, scenario.staff, round_id=scenario.round.id)
     scenario.withdraw(0)
     assert list_mail("signoffs/withdrawn_early")
 
@@ -107,9 +109,7 @@ def test_withdrawal_reason_with_bidi_override_is_rejected(scenario):
     scenario.sign(0)
     act = scenario.signatories[scenario.member_ids[0]]
     with pytest.raises(ValidationError):
-        db.run(
-            signoffs.withdraw_signoff, act, round_id=scenario.round.id, key=new_id(), reason="gpj.\u202eexe"
-        )
+        db.run(withdraw_signoff, act, round_id=scenario.round.id, key=new_id(), reason="gpj.\u202eexe")
 
 
 # --- The deadline applies even before the worker closes the round ---
@@ -121,10 +121,7 @@ def test_reservation_cannot_be_lifted_after_deadline(scenario):
     reservation = reply(scenario, reserve(scenario, 1))
     with pytest.raises(Conflict, match="Signing has ended"):
         lift(scenario, 1, reservation, LATE)
-    assert (
-        db.run(signoffs.close_round_if_due, scenario.at(scenario.staff, LATE), scenario.round.id).state
-        == "lapsed"
-    )
+    assert db.run(close_round_if_due, scenario.at(scenario.staff, LATE), scenario.round.id).state == "lapsed"
 
 
 def test_withdrawal_after_deadline_applies_to_carried_round(scenario):
@@ -142,7 +139,7 @@ def test_reservation_cannot_be_lifted_or_answered_after_countersigning(scenario)
     for member in (0, 1):
         scenario.sign(member)
     reservation = reply(scenario, reserve(scenario, 2))
-    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
     assert scenario.now().can_resolve_reservations
     scenario.countersign()
     for attempt in (lambda: lift(scenario, 2, reservation), lambda: reply(scenario, reservation, "Again.")):
@@ -154,10 +151,7 @@ def test_reservation_cannot_be_answered_after_vote_lapses(scenario):
     """Otherwise the member would be asked to lift a reservation that can no longer be lifted."""
     scenario.open()
     reservation = reserve(scenario, 0)
-    assert (
-        db.run(signoffs.close_round_if_due, scenario.at(scenario.staff, LATE), scenario.round.id).state
-        == "lapsed"
-    )
+    assert db.run(close_round_if_due, scenario.at(scenario.staff, LATE), scenario.round.id).state == "lapsed"
     with pytest.raises(Conflict, match="Signing has ended"):
         reply(scenario, reservation)
 
@@ -170,7 +164,7 @@ def test_approval_held_by_reservation_is_excluded_from_issue(scenario):
     for member in (0, 1):
         scenario.sign(member)
     reserve(scenario, 2)
-    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
     scenario.countersign()
     preview = db.read(issuance.preview_issue, scenario.staff, letter_id=scenario.letter_id)
     assert (preview.approved, preview.public) == (2, 2)

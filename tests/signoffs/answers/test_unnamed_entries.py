@@ -4,6 +4,7 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.core.digest import digest_of
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
@@ -14,7 +15,7 @@ from portal.signoffs.answers.later_naming import limit_naming
 from portal.signoffs.answers.narrowing import narrow_signoff_rows
 from portal.signoffs.consents import Naming
 from portal.signoffs.models import Signoff
-from portal.signoffs.service import cancel_round
+from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.sign_on import supporters
 from portal.signoffs.signed_works.entries import list_entries
 from tests.signoffs.scenario import make_answer
@@ -32,7 +33,7 @@ def case(request, app):
     """An open round that prints signers or logos, which the first company has signed publicly."""
     case = Campaign(app)
     scenario = case.scenario
-    options = campaigns.LetterOptions(signatories=campaigns.SignatoryStyle(request.param))
+    options = LetterOptions(signatories=SignatoryStyle(request.param))
     db.run(campaigns.set_letter_options, case.staff, campaign_id=scenario.campaign_id, options=options)
     with db.transaction() as session:
         session.get_one(Member, scenario.member_ids[0]).logo = LOGO

@@ -3,7 +3,7 @@
 import pytest
 
 from portal import db
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import close_round_if_due
 from tests.application.small_app import client_of, small_app
 from tests.support.scenarios.corrections import amend
 
@@ -16,7 +16,7 @@ def test_replaced_round_shows_the_signatures_that_awaited_objections(tmp_path, d
         scenario.sign(0)
         amend(scenario)
         scenario.publish(change=lambda _language, text: f"{text}\n\nOne more paragraph.")
-        db.run(signoffs.close_round_if_due, scenario.staff, view.id)
+        db.run(close_round_if_due, scenario.staff, view.id)
         for path in (f"/rounds/{view.id}", f"/drafts/{view.letter_id}/rounds"):
             page = client_of(app, scenario.staff).get(path).text
             assert "1 of 3 signed" in page

@@ -14,16 +14,18 @@ from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, StaleDataError, ValidationError
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
-from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.later_naming import limit_naming
 from portal.signoffs.consents import Naming
 from portal.signoffs.corrections import objections
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.preconditions import get_current_digests
+from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.sign_on import supporters
-from portal.works import service as works
-from portal.works.lists.service import reopen_list
+from portal.works.fields.work import WorkKind, WorkListing, WorkRow
+from portal.works.lists.service import reopen_list, replace_rows
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.service import submit_list
 from tests.letters.world import open_test_installation
 from tests.signoffs.scenario import AT, CONSENTS, build_scenario, make_answer
 from tests.support.db_snapshots import restore_snapshot, save_snapshot
@@ -71,11 +73,11 @@ class Letter:
     def submit(self, who, listing):
         act = self.get_signer(who)
         scope = {"campaign_id": self.scenario.campaign_id, "member_id": act.member_id}
-        row = works.WorkRow(f"Memoir {who}", works.WorkKind.other, consent=works.WorkListing(listing))
+        row = WorkRow(f"Memoir {who}", WorkKind.other, consent=WorkListing(listing))
         db.run(reopen_list, act, **scope)
-        db.run(works.replace_rows, act, rows=[row], **scope)
-        db.run(works.submit_list, act, consent="public", **scope)
-        self.scenario.submissions[act.member_id] = db.fetch(works.get_latest_submission, *scope.values())
+        db.run(replace_rows, act, rows=[row], **scope)
+        db.run(submit_list, act, consent="public", **scope)
+        self.scenario.submissions[act.member_id] = db.fetch(get_latest_submission, *scope.values())
 
     def note(self, name, addressee, *secrets):
         self.seen[name] = addressee
@@ -134,7 +136,7 @@ class Letter:
     def close(self):
         self.sign(0)
         self.now += WINDOW
-        self.scenario.round = db.run(signoffs.close_round, self.tick(), round_id=self.scenario.round.id)
+        self.scenario.round = db.run(close_round, self.tick(), round_id=self.scenario.round.id)
 
     def seal(self, house):
         """Return the recipient's edition: its addressee, and its record and schedule as text."""

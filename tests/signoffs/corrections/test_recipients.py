@@ -11,7 +11,6 @@ from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.signoffs import consents, tally
-from portal.signoffs import service as signoffs
 from portal.signoffs.answers.history import find_last_approved_revision
 from portal.signoffs.answers.recording import build_receipt_view
 from portal.signoffs.corrections import edits, objections
@@ -21,6 +20,7 @@ from portal.signoffs.models import Signoff
 from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.rounds import frame
+from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.sign_on import supporters
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
@@ -205,7 +205,7 @@ def test_letter_and_supplement_are_corrected_but_receipts_are_not(scenario, tmp_
     assert [one.id for one in db.fetch(tally.list_supporter_signoffs, view.id, AT)] == [late.signoff_id]
 
     later = scenario.at(scenario.staff, AT + WINDOW)
-    scenario.round = db.run(signoffs.close_round, later, round_id=view.id)
+    scenario.round = db.run(close_round, later, round_id=view.id)
     scenario.countersign()
     issue = db.run(
         issuance.reserve_issue,

@@ -9,7 +9,7 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequiredError, ValidationError
 from portal.drafting import working_copy
-from portal.members.service import member_names
+from portal.members.registry.service import member_names
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import objections
 from portal.signoffs.corrections import service as corrections
@@ -18,8 +18,10 @@ from portal.signoffs.corrections.classifier import ChangeCategory, FlaggedChange
 from portal.signoffs.corrections.edits import LetterEdit
 from portal.signoffs.corrections.models import Amendment
 from portal.signoffs.rounds import reminders
+from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.rounds.earlier_signers import list_earlier_signers
-from portal.signoffs.tally import get_approval_timeline
+from portal.signoffs.rounds.freezing import freeze_for_issue
+from portal.signoffs.tally import get_approval_timeline, get_pending_approvals, get_tally
 from portal.status.progress import MemberProgress, get_campaign_status, load_board_rows
 from tests.signoffs.scenario import AT, CONSENTS, DEADLINE
 from tests.support.dismissal import dismiss_requests
@@ -41,9 +43,7 @@ TICK = timedelta(microseconds=1)
 
 
 def count_approvals(scenario, at):
-    return db.read(
-        lambda session, _act: signoffs.get_tally(session, scenario.round.id, at), scenario.staff
-    ).approved
+    return db.read(lambda session, _act: get_tally(session, scenario.round.id, at), scenario.staff).approved
 
 
 def get_answer_status(scenario, member, at=AT):
@@ -92,9 +92,9 @@ def test_approval_allowing_corrections_counts_after_objection_period(corrected):
 @pytest.mark.both_databases
 def test_issued_letter_has_corrected_text_and_receipt_keeps_signed_text(corrected):
     later = corrected.at(corrected.staff, WINDOW_END)
-    corrected.round = db.run(signoffs.close_round, later, round_id=corrected.round.id)
+    corrected.round = db.run(close_round, later, round_id=corrected.round.id)
     corrected.countersign()
-    frozen = db.run(signoffs.freeze_for_issue, later, letter_id=corrected.letter_id)
+    frozen = db.run(freeze_for_issue, later, letter_id=corrected.letter_id)
     assert frozen.revision_digest == corrected.amendment.digest
     assert "Yet, in response" in str(frozen.document.as_json())
     assert [signoff.member_id for signoff in frozen.signoffs] == [corrected.member_ids[0]]
@@ -131,7 +131,7 @@ def test_one_wrong_character_is_offered_as_a_correction(before, expected):
 def test_member_in_objection_period_is_not_reminded(corrected):
     pending_id, stale_id, silent_id = corrected.member_ids
     waiting = db.read(
-        lambda session, _act: signoffs.get_pending_approvals(session, corrected.round.id, AT), corrected.staff
+        lambda session, _act: get_pending_approvals(session, corrected.round.id, AT), corrected.staff
     )
     assert list(waiting) == [pending_id]
     board = db.read(get_campaign_status, corrected.staff, corrected.round.campaign_id)
@@ -167,9 +167,9 @@ def test_reminder_tells_only_the_stale_signer_that_their_signature_is_outdated(c
 def test_round_cannot_close_during_objection_period(corrected):
     corrected.sign(2)  # Meets the quorum.
     with pytest.raises(Conflict, match="can still object"):
-        db.run(signoffs.close_round, corrected.staff, round_id=corrected.round.id)
+        db.run(close_round, corrected.staff, round_id=corrected.round.id)
     later = corrected.at(corrected.staff, WINDOW_END)
-    assert db.run(signoffs.close_round, later, round_id=corrected.round.id).state == "carried"
+    assert db.run(close_round, later, round_id=corrected.round.id).state == "carried"
     assert count_approvals(corrected, DEADLINE) == 2
 
 
@@ -258,7 +258,7 @@ def test_confirming_correction_needs_open_vote_that_outlasts_objection_period(sc
     correction, colleague = propose(scenario), add_second_staff_user(scenario)
     with pytest.raises(Conflict, match="Extend the deadline"):
         confirm(scenario, correction, colleague, window=DEADLINE - AT + TICK)
-    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="A mistake.")
+    db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="A mistake.")
     with pytest.raises(Conflict, match="Signing has ended"):
         confirm(scenario, correction, colleague)
 
@@ -311,7 +311,7 @@ def test_concurrent_objection_and_close_cannot_both_succeed(scenario):
     later = scenario.at(scenario.staff, WINDOW_END)
     results = run_concurrently(
         lambda: submit_objection(scenario, 0, WINDOW_END - TICK),
-        lambda: db.run(signoffs.close_round, later, round_id=scenario.round.id),
+        lambda: db.run(close_round, later, round_id=scenario.round.id),
     )
     objected = not isinstance(results[0], Exception)
     assert objected != (scenario.now().state == "carried")

@@ -9,9 +9,13 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Forbidden
 from portal.core.permissions import Role
-from portal.members import service as members
-from portal.signoffs import service as signoffs
+from portal.members.registry.service import find_association, set_association
+from portal.members.seats.service import grant_roles, list_person_seats
+from portal.signoffs.answers.reservations import answer_reservation
+from portal.signoffs.countersigning.service import preview_countersignature
 from portal.signoffs.rounds import separation_of_duties
+from portal.signoffs.rounds.extension import extend_round
+from portal.signoffs.tally import current_signoffs
 from tests.signoffs.scenario import DUE, LATER, STAFF
 from tests.support.scenarios import corrections, offline_answers
 from tests.support.scenarios.offline_answers import LATER as RECORDED_AT
@@ -22,8 +26,8 @@ pytestmark = pytest.mark.both_databases
 
 def enable_separation_of_duties(scenario):
     def change(session, act):
-        association = members.find_association(session, act)
-        members.set_association(
+        association = find_association(session, act)
+        set_association(
             session,
             act,
             names=association.names,
@@ -39,8 +43,8 @@ def enable_separation_of_duties(scenario):
 def add_case_manager_role(officer):
     """Store the role on the officer's seat too, for the actions that read the seat again."""
     roles = officer.roles | {Role.case_manager}
-    (seat,) = db.fetch(members.list_person_seats, officer.person_id)
-    db.run(members.grant_roles, system_actor(officer.at), seat_id=seat.id, roles=roles)
+    (seat,) = db.fetch(list_person_seats, officer.person_id)
+    db.run(grant_roles, system_actor(officer.at), seat_id=seat.id, roles=roles)
     return replace(officer, roles=roles)
 
 
@@ -68,11 +72,11 @@ def test_officer_who_published_opened_or_replied_cannot_countersign(scenario, ac
     scenario.open("2/3")
     scenario.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
     current = db.read(
-        lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at), scenario.staff
+        lambda session, act: current_signoffs(session, scenario.round.id, act.at), scenario.staff
     )
     (signoff,) = current.values()
     db.run(
-        signoffs.answer_reservation,
+        answer_reservation,
         staff_officer if action is answers else secretary,
         reservation_id=signoff.reservation.id,
         answer="It is soft.",
@@ -80,11 +84,10 @@ def test_officer_who_published_opened_or_replied_cannot_countersign(scenario, ac
     scenario.carry(1, 2)
     with pytest.raises(Forbidden, match=message):
         scenario.countersign(0)
-    preview = db.read(signoffs.preview_countersignature, officer, round_id=scenario.round.id)
+    preview = db.read(preview_countersignature, officer, round_id=scenario.round.id)
     assert message in preview.objection.render("en")
     assert (
-        db.read(signoffs.preview_countersignature, scenario.officers[1], round_id=scenario.round.id).objection
-        is None
+        db.read(preview_countersignature, scenario.officers[1], round_id=scenario.round.id).objection is None
     )
     assert scenario.countersign(1).state == "complete"
 
@@ -92,7 +95,7 @@ def test_officer_who_published_opened_or_replied_cannot_countersign(scenario, ac
 def extends(scenario, staff_officer):
     deadline = scenario.now().deadline
     db.run(
-        signoffs.extend_round,
+        extend_round,
         staff_officer,
         round_id=scenario.round.id,
         deadline=deadline + timedelta(days=1),

@@ -8,11 +8,13 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.lib.title_keys import get_title_prefix
 from portal.signoffs import service as signoffs
 from portal.signoffs.disclosure.matcher import Matcher, PrefixCollector
 from portal.signoffs.disclosure.notices import get_mention_notice
+from portal.signoffs.models import Visibility
+from portal.signoffs.rounds.queries import get_roll
 from portal.works.models import TitleIndex
 from portal.works.submissions import title_index
 from tests.application.small_app import client_of, small_app
@@ -84,7 +86,7 @@ def test_member_is_notified_if_rule_requires_its_approval_specifically(scenario,
     )
 
     def list_required(session, _act):
-        lines = {line.member_id: line for line in signoffs.get_roll(session, view.id)}
+        lines = {line.member_id: line for line in get_roll(session, view.id)}
         notices = (get_mention_notice(session, view, lines[member_id]) for member_id in scenario.member_ids)
         return [n for n, notice in enumerate(notices) if notice.is_required]
 
@@ -95,9 +97,7 @@ def test_member_is_notified_if_rule_requires_its_approval_specifically(scenario,
 @pytest.mark.parametrize("visibility", ["nothing", "counts"])
 def test_member_page_queries_do_not_grow_with_number_of_answers(campaign, visibility):
     scenario = campaign.scenario
-    scenario.open(
-        "2", deadline=campaign.staff.at + timedelta(days=7), visibility=signoffs.Visibility(visibility)
-    )
+    scenario.open("2", deadline=campaign.staff.at + timedelta(days=7), visibility=Visibility(visibility))
     client = client_of(campaign.app, scenario.signatories[scenario.member_ids[2]])
 
     def count_page_queries():

@@ -19,7 +19,7 @@ from sqlalchemy import event
 from sqlalchemy.orm import Session, sessionmaker
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation
 from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
@@ -27,9 +27,11 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.composition.brief import brief_from_json
 from portal.drafting.wizard import examples
-from portal.identity import service as identity
-from portal.members import service as members
-from portal.works import service as works
+from portal.identity.people.service import create_person
+from portal.members.seats.service import add_seat
+from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.lists.service import replace_rows
+from portal.works.submissions.service import submit_list
 from tests.conftest import make_actor
 from tests.signoffs.scenario import AT, CATEGORIES, STAFF, build_scenario, create_test_campaign
 from tests.support.db_snapshots import fill_or_restore
@@ -88,10 +90,10 @@ def _build_world() -> HistoryWorld:
     scenario = build_scenario(COMPANIES, OFFICERS)
 
     def colleague(session: Session, act: Actor, member_id: str) -> Actor:
-        person = identity.create_person(
+        person = create_person(
             session, act, email=f"{new_id()}@example.example", name="同僚 二郎", language="ja"
         )
-        members.add_seat(
+        add_seat(
             session,
             act,
             person_id=person.id,
@@ -102,10 +104,10 @@ def _build_world() -> HistoryWorld:
         return make_actor(Role.signatory, member_id=member_id, person_id=person.id, person_name=person.name)
 
     def secretary(session: Session, act: Actor) -> Actor:
-        person = identity.create_person(
+        person = create_person(
             session, act, email=f"{new_id()}@example.example", name="事務 次郎", language="ja"
         )
-        members.add_seat(session, act, person_id=person.id, member_id=None, roles=STAFF)
+        add_seat(session, act, person_id=person.id, member_id=None, roles=STAFF)
         return make_actor(*STAFF, person_id=person.id, person_name=person.name)
 
     people = tuple(
@@ -138,9 +140,9 @@ def _build_starting_campaign(
     change_recipient(staff, campaign_id, address={"en": ["100 Invention Way"]})
     for number, act in enumerate(actors):
         scope = {"campaign_id": campaign_id, "member_id": act.member_id}
-        db.run(campaigns.answer_invitation, act, join=True, **scope)
-        db.run(works.replace_rows, act, rows=build_company_works(number, ROWS), **scope)
-        db.run(works.submit_list, act, consent="public", **scope)
+        db.run(answer_invitation, act, join=True, **scope)
+        db.run(replace_rows, act, rows=build_company_works(number, ROWS), **scope)
+        db.run(submit_list, act, consent="public", **scope)
     return StartingCampaign(campaign_id, letter_id, joined)
 
 
@@ -181,9 +183,9 @@ def get_company_weight(company: int) -> int:
     return company % 3 + 1
 
 
-def build_company_works(company: int, count: int) -> list[works.WorkRow]:
+def build_company_works(company: int, count: int) -> list[WorkRow]:
     """Return works that no other member lists."""
-    return [works.WorkRow(f"Work {company}-{number}", kind=works.WorkKind.tv) for number in range(count)]
+    return [WorkRow(f"Work {company}-{number}", kind=WorkKind.tv) for number in range(count)]
 
 
 class SingleConnectionDatabase(db.Database):

@@ -16,8 +16,10 @@ from portal.core.errors import NotFound
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.signoffs import service as signoffs
+from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.receipts.document import DisplayedDigests, verify_receipt
-from portal.works import service as works
+from portal.signoffs.tally import current_signoffs, get_verdict, list_late_withdrawals, list_signoff_history
+from portal.works.submissions.latest import get_latest_submission
 from tests.signoffs.histories.base import COMPANIES, HistoryWorld, SingleConnectionDatabase
 from tests.signoffs.histories.expected import CampaignModel
 from tests.signoffs.histories.vote import APPROVALS, AnswerContent, RoundModel
@@ -61,7 +63,7 @@ class InvariantChecks:
     def shown(self, session: Session, _act: Actor, who: int) -> DisplayedDigests:
         """Return the digests that the member's sign-off page would display now."""
         view = signoffs.get_round_unchecked(session, self.round_ids[-1])
-        submission = works.get_latest_submission(session, self.campaign_id, self.member(who))
+        submission = get_latest_submission(session, self.campaign_id, self.member(who))
         is_current = submission is not None and submission.state != "returned"
         digest = submission.digest if submission is not None and is_current else None
         return DisplayedDigests(view.revision_digest, digest, view.consent_digest, view.frame_digest)
@@ -92,7 +94,7 @@ class InvariantChecks:
     # --- Checks after specific actions ---
 
     def check_receipt(
-        self, receipt: signoffs.ReceiptView, act: Actor, content: AnswerContent, shown: DisplayedDigests
+        self, receipt: ReceiptView, act: Actor, content: AnswerContent, shown: DisplayedDigests
     ) -> None:
         """Check that the receipt records the displayed digests, the signer and their authentication."""
         signoff = receipt.document["act"]
@@ -165,16 +167,16 @@ class InvariantChecks:
             vote.countersigning,
         )
         assert view.superseded == self.model.is_superseded(vote)
-        withdrawn_ids = {signoff.member_id for signoff in signoffs.list_late_withdrawals(session, round_id)}
+        withdrawn_ids = {signoff.member_id for signoff in list_late_withdrawals(session, round_id)}
         assert withdrawn_ids == {self.member(who) for who in vote.left}
         # One company, one vote, and only for the current text (invariants 1 and 2).
-        current = signoffs.current_signoffs(session, round_id, act.at)
+        current = current_signoffs(session, round_id, act.at)
         expected = {
             self.member(who): signoff.voice for who, signoff in vote.counted_answers(self.model.now).items()
         }
         assert {member: signoff.vote_choice for member, signoff in current.items()} == expected
         self.check_refusals(vote, view, current)
-        verdict = signoffs.get_verdict(session, round_id, act.at)
+        verdict = get_verdict(session, round_id, act.at)
         assert (verdict.reached, verdict.tally.as_json()) == (
             vote.reached(self.model.now),
             vote.tally(self.model.now),
@@ -182,7 +184,7 @@ class InvariantChecks:
         # Exactly the acknowledged sign-offs are stored (invariant 5).
         stored = sorted(
             (signoff.member_id, signoff.sequence, signoff.digest)
-            for signoff in signoffs.list_signoff_history(session, round_id)
+            for signoff in list_signoff_history(session, round_id)
             if signoff.member_id not in self.supporter_ids
         )
         acknowledged = [(self.member(who), digest) for who, _, digest in self.placed.get(number, [])]
@@ -190,7 +192,7 @@ class InvariantChecks:
             acknowledged, key=lambda entry: entry[0]
         )
 
-    def check_refusals(self, vote: RoundModel, view: signoffs.RoundView, current) -> None:
+    def check_refusals(self, vote: RoundModel, view: RoundView, current) -> None:
         """Check, without the model's rules of validity, that no decline, objection or refusal is ignored."""
         for who, answer in vote.latest_answers().items():
             counted = current.get(self.member(who))
@@ -206,7 +208,7 @@ class InvariantChecks:
         vote, round_id, viewer = self.model.votes[-1], self.round_ids[-1], self.of(who)
         others = [self.member(company) for company in range(COMPANIES) if company != who]
         for signer, _, _ in self.placed.get(len(self.round_ids) - 1, [])[-1:]:
-            signoff_id = signoffs.list_signoff_history(session, round_id, self.member(signer))[-1].id
+            signoff_id = list_signoff_history(session, round_id, self.member(signer))[-1].id
             if signer != who:
                 with pytest.raises(NotFound):
                     signoffs.get_receipt(session, viewer, signoff_id=signoff_id)

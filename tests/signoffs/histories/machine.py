@@ -17,6 +17,14 @@ from portal.core.ids import new_id
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.preparation import prepare_answer
+from portal.signoffs.answers.reservations import answer_reservation, lift_reservation
+from portal.signoffs.answers.service import submit_signoff, withdraw_signoff
+from portal.signoffs.countersigning.service import countersign_letter, return_letter_to_drafting
+from portal.signoffs.models import Visibility
+from portal.signoffs.rounds.closing import cancel_round, close_due_rounds, close_round
+from portal.signoffs.rounds.opening import open_round
+from portal.signoffs.tally import list_signoff_history
 from tests.signoffs.histories.base import OFFICERS
 from tests.signoffs.histories.correction_steps import CorrectionRules
 from tests.signoffs.histories.expected import CONFLICT
@@ -69,14 +77,14 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         deadline = self.model.now + timedelta(hours=hours)
         result = self.attempt(
             self.model.errors_for_opening(quorum, deadline),
-            signoffs.open_round,
+            open_round,
             self.staff,
             "signoffs:round:opened",
             letter_id=self.letter_ids[-1],
             rule=quorum,
             deadline=deadline,
             officers_needed=officers,
-            visibility=signoffs.Visibility(shows),
+            visibility=Visibility(shows),
             pause_at_deadline=self.has_link,
         )
         if result:
@@ -112,7 +120,7 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         screen, shown = self.screens[who]
         result = self.attempt(
             self.model.errors_for_answer(who, screen),
-            signoffs.prepare_answer,
+            prepare_answer,
             self.of(who, person),
             "signoffs:answer:prepared",
             round_id=self.round_ids[screen.vote],
@@ -128,7 +136,7 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         key, act = new_id(), self.of(who, person)
         receipt = self.attempt(
             self.model.errors_for_signing(who, person, content, screen),
-            signoffs.submit_signoff,
+            submit_signoff,
             act,
             "signoffs:signoff:placed",
             round_id=self.round_ids[screen.vote],
@@ -154,11 +162,11 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         before, answer = self.count_log_and_messages(), self.sent.get(key)  # None for a withdrawal.
         form = {"round_id": self.round_ids[vote], "shown": db.read(self.shown, self.staff, who), "key": key}
         if answer is not None:
-            receipt = db.run(signoffs.submit_signoff, self.of(who), **form, **self.contents(answer))
+            receipt = db.run(submit_signoff, self.of(who), **form, **self.contents(answer))
             assert receipt.digest == digest
         if answer is None or answer.decision != "abstain":
             with pytest.raises(StaleDataError):
-                db.run(signoffs.submit_signoff, self.of(who), **form, decision="abstain")
+                db.run(submit_signoff, self.of(who), **form, decision="abstain")
         assert self.count_log_and_messages() == before
 
     @precondition(lambda self: self.model.vote)
@@ -168,7 +176,7 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         vote, key = self.model.votes[-1], new_id()
         receipt = self.attempt(
             self.model.errors_for_withdrawing(vote, who),
-            signoffs.withdraw_signoff,
+            withdraw_signoff,
             self.of(who, person),
             "signoffs:signoff:placed",
             round_id=self.round_ids[-1],
@@ -187,7 +195,7 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         vote = self.model.votes[-1]
         signoff = vote.acts[who][index]
         history = db.read(
-            lambda session, _: signoffs.list_signoff_history(session, self.round_ids[-1], self.member(who)),
+            lambda session, _: list_signoff_history(session, self.round_ids[-1], self.member(who)),
             self.staff,
         )
         reservation = history[index].reservation
@@ -195,7 +203,7 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         if lift:
             result = self.attempt(
                 self.model.errors_for_lifting(vote, who, signoff),
-                signoffs.lift_reservation,
+                lift_reservation,
                 self.of(who),
                 reservation_id=reservation.id,
                 shown=reservation.digest,
@@ -203,7 +211,7 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         else:
             result = self.attempt(
                 self.model.errors_for_reservation_reply(vote, signoff),
-                signoffs.answer_reservation,
+                answer_reservation,
                 self.staff,
                 reservation_id=reservation.id,
                 answer="It is the law's own word.",
@@ -219,7 +227,7 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         self.model.now += timedelta(hours=hours)
         self.waits += 1
         if worker:
-            signoffs.close_due_rounds(system_actor(self.model.now))
+            close_due_rounds(system_actor(self.model.now))
             for vote in self.model.votes:
                 self.model.close_if_due(vote)
 
@@ -231,14 +239,12 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         if vote.state != "open":
             before = self.count_log_and_messages()
             with suppress(PortalError):  # Either outcome is fine as long as nothing changes.
-                db.run(signoffs.close_round, self.staff, round_id=round_id)
+                db.run(close_round, self.staff, round_id=round_id)
             assert self.count_log_and_messages() == before
         elif cancel:
-            self.attempt(set(), signoffs.cancel_round, self.staff, round_id=round_id, reason="A new fact.")
+            self.attempt(set(), cancel_round, self.staff, round_id=round_id, reason="A new fact.")
             self.model.end(vote, "cancelled")
-        elif self.attempt(
-            self.model.errors_for_closing(vote), signoffs.close_round, self.staff, round_id=round_id
-        ):
+        elif self.attempt(self.model.errors_for_closing(vote), close_round, self.staff, round_id=round_id):
             self.model.close(vote)
 
     @precondition(lambda self: self.model.vote)
@@ -250,14 +256,14 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         if refuse:
             expected_errors = self.model.errors_for_returning(vote)
             if self.attempt(
-                expected_errors, signoffs.return_letter_to_drafting, act, round_id=round_id, reason="Not yet."
+                expected_errors, return_letter_to_drafting, act, round_id=round_id, reason="Not yet."
             ):
                 self.model.refuse(vote)
             return
         view = db.read(signoffs.get_round, self.staff, round_id=round_id)
         result = self.attempt(
             self.model.errors_for_countersigning(vote, officer),
-            signoffs.countersign_letter,
+            countersign_letter,
             act,
             round_id=round_id,
             revision_digest=view.revision_digest,

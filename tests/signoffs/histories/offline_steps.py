@@ -11,7 +11,7 @@ from hypothesis.stateful import precondition, rule
 from portal import db
 from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
-from portal.members import service as members
+from portal.members.seats.authority import EvidenceUpload
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.queries import list_offline_answers
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
@@ -56,7 +56,7 @@ class OfflineAnswerRules(BaseCampaignMachine):
             member_id=self.member(who),
             heard=OfflineAnswerSource("Speaker of the company", "Head of Legal", Channel.telephone, at),
             shown=shown,
-            uploads=[members.EvidenceUpload("note.txt", b"They rang at nine.")],
+            uploads=[EvidenceUpload("note.txt", b"They rang at nine.")],
             files=FILES,
             with_list=True,
             key=new_id(),

@@ -7,7 +7,9 @@ from datetime import timedelta
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
-from portal.signoffs import service as signoffs
+from portal.signoffs.models import Visibility
+from portal.signoffs.rounds import extension
+from portal.signoffs.rounds.extension import extend_round
 from portal.signoffs.rounds.reminders import send_manual_reminder_batch
 from portal.signoffs.rounds.reopening import reopen_round
 from tests.signoffs.histories.expected import CONFLICT, INVALID
@@ -32,7 +34,7 @@ class RoundChangeRules(BaseCampaignMachine):
         expected_errors = {CONFLICT} if is_over else {INVALID} if is_early else set()
         result = self.attempt(
             expected_errors,
-            signoffs.extend_round,
+            extend_round,
             self.staff,
             "signoffs:round:shortened" if is_shortened else "signoffs:round:extended",
             round_id=self.round_ids[-1],
@@ -86,10 +88,10 @@ class RoundChangeRules(BaseCampaignMachine):
         is_over = self.model.is_superseded(vote) if vote.is_paused else self.model.over(vote)
         result = self.attempt(
             {CONFLICT} if is_wider or is_over else set(),
-            signoffs.restrict_visibility,
+            extension.restrict_visibility,
             self.staff,
             round_id=self.round_ids[-1],
-            visibility=signoffs.Visibility(shows),
+            visibility=Visibility(shows),
         )
         if result:
             vote.shows = shows

@@ -16,15 +16,19 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation, invite_members
 from portal.core.actor import Actor, system_actor
 from portal.core.errors import PortalError
 from portal.core.ids import new_id
 from portal.drafting import service as drafting
-from portal.members import service as members
+from portal.members.registry.service import get_association, set_association
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.document import DisplayedDigests
-from portal.works import service as works
+from portal.signoffs.rounds.closing import abandon_letter
+from portal.works.lists.service import replace_rows
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.review import accept_submission, return_submission
+from portal.works.submissions.service import submit_list
 from tests.signoffs.histories.base import (
     BRIEF,
     ROWS,
@@ -166,7 +170,7 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
             self.advance()
             return
         if company.part == "unasked":
-            self.attempt(set(), campaigns.invite_members, self.staff, member_ids=[company.member_id], **scope)
+            self.attempt(set(), invite_members, self.staff, member_ids=[company.member_id], **scope)
             company.part = "invited"
             return
         expected_errors = self.model.errors_for_participation(who, part)
@@ -175,7 +179,7 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
         else:
             result = self.attempt(
                 expected_errors,
-                campaigns.answer_invitation,
+                answer_invitation,
                 self.of(who),
                 member_id=company.member_id,
                 join=part == "joined",
@@ -198,7 +202,7 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
         if step == "fill":
             result = self.attempt(
                 expected_errors,
-                works.replace_rows,
+                replace_rows,
                 self.of(who),
                 rows=build_company_works(who, rows),
                 **scope,
@@ -206,22 +210,20 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
         elif step == "submit":
             result = self.attempt(
                 expected_errors,
-                works.submit_list,
+                submit_list,
                 self.of(who),
                 "works:list:submitted",
                 consent="public",
                 **scope,
             )
         else:
-            latest = db.read(
-                lambda session, _: works.get_latest_submission(session, *scope.values()), self.staff
-            )
+            latest = db.read(lambda session, _: get_latest_submission(session, *scope.values()), self.staff)
             scope["submission_id"] = latest.id if latest else new_id()
             if step == "accept":
-                result = self.attempt(expected_errors, works.accept_submission, self.staff, **scope)
+                result = self.attempt(expected_errors, accept_submission, self.staff, **scope)
             else:
                 result = self.attempt(
-                    expected_errors, works.return_submission, self.staff, reason="Look at the years.", **scope
+                    expected_errors, return_submission, self.staff, reason="Look at the years.", **scope
                 )
         if result:
             self.model.list_step(who, step, rows)
@@ -245,9 +247,7 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
         """Abandon the letter or, if it is already abandoned or issued, start the next one."""
         if not self.model.letter.abandoned and self.model.letter.issue is None:
             expected_errors = self.model.errors_for_abandoning()
-            if self.attempt(
-                expected_errors, signoffs.abandon_letter, self.staff, letter_id=self.letter_ids[-1]
-            ):
+            if self.attempt(expected_errors, abandon_letter, self.staff, letter_id=self.letter_ids[-1]):
                 self.model.abandon()
             return
         letter = self.attempt(
@@ -270,8 +270,8 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
 
 def enable_two_person_rule(session: Any, act: Actor) -> None:
     """Turn on the association's two-person rule."""
-    association = members.get_association(session)
-    members.set_association(
+    association = get_association(session)
+    set_association(
         session,
         act,
         names=association.names,

@@ -23,6 +23,7 @@ from portal.letters import supplements
 from portal.letters.issuance import service as issuance
 from portal.sending.sign_on import requests, review
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.service import submit_signoff, withdraw_signoff
 from portal.signoffs.models import Signoff
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests.grants import declare_authority
@@ -245,7 +246,7 @@ class SupporterRules(BaseCampaignMachine):
         if supporter.state == "accepted":
             is_running = self.model.state_after_deadline(vote) in {"open", "carried"}
             errors = set() if is_running else {CONFLICT}
-            if self.attempt(errors, signoffs.withdraw_signoff, act, round_id=round_id, key=new_id()):
+            if self.attempt(errors, withdraw_signoff, act, round_id=round_id, key=new_id()):
                 self.model.close_if_overdue(vote)
                 supporter.state = "withdrawn"
                 self.seen["supporter withdrew"] += 1
@@ -254,7 +255,7 @@ class SupporterRules(BaseCampaignMachine):
             shown = DisplayedDigests(view.revision_digest, None, view.consent_digest, view.frame_digest)
             db.run(declare_authority, act, round_id=round_id, title="Chair")
             answer = {"round_id": round_id, "shown": shown, "key": new_id(), **self.contents(signoff.content)}
-            self.attempt(set(), signoffs.submit_signoff, act, "signoffs:signoff:placed", **answer)
+            self.attempt(set(), submit_signoff, act, "signoffs:signoff:placed", **answer)
             supporter.state, supporter.signoff = "accepted", signoff
             self.seen["supporter signed again"] += 1
 

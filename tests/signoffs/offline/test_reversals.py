@@ -7,7 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.identity.service import get_people
+from portal.identity.people.service import get_people
 from portal.notifications.models import Message, MessageState
 from portal.signoffs.answers import reversals
 from portal.signoffs.requests.privacy import erase_signer

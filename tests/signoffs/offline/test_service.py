@@ -8,6 +8,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions
 from portal.core.actor import StepUpProof, system_actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import (
@@ -20,8 +21,7 @@ from portal.core.errors import (
 )
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.members import service as members
-from portal.signoffs import service as signoffs
+from portal.members.seats.service import end_seat, list_active_seats
 from portal.signoffs.answers.entry import describe_signer
 from portal.signoffs.models import Signoff
 from portal.signoffs.offline import service as offline
@@ -34,8 +34,10 @@ from portal.signoffs.offline.queries import (
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.receipts.labels import describe_receipt_answer, summarize_receipt
+from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.signed_works.earlier_lists import provide_list
 from portal.signoffs.signed_works.entries import list_entries
+from portal.signoffs.tally import list_signoff_history
 from portal.works.fields.work import WorkRow
 from tests.sending.sign_on_visitor import read_emails
 from tests.signoffs.scenario import AT, CONSENTS, STRICT, make_submission
@@ -226,7 +228,7 @@ def test_company_overrides_offline_answer_by_answering_or_withdrawing(voting):
     voting.withdraw(1, at=LATER)
     assert voting.member_ids[1] not in get_current_signoffs(voting)
     history = db.read(
-        lambda s, _a: signoffs.list_signoff_history(s, voting.round.id, voting.member_ids[0]), voting.staff
+        lambda s, _a: list_signoff_history(s, voting.round.id, voting.member_ids[0]), voting.staff
     )
     assert [(signoff.sequence, signoff.recorded is None) for signoff in history] == [(1, False), (2, True)]
 
@@ -280,7 +282,7 @@ def test_offline_answer_for_member_not_on_roll_is_rejected(voting):
 
 def test_offline_answer_cannot_be_confirmed_after_vote_is_cancelled(voting):
     entry = record_answer(voting)
-    db.run(signoffs.cancel_round, voting.staff, round_id=voting.round.id, reason="x")
+    db.run(cancel_round, voting.staff, round_id=voting.round.id, reason="x")
     with pytest.raises(Conflict, match="answers are no longer accepted"):
         confirm(voting, entry)
 
@@ -308,8 +310,8 @@ def test_offline_evidence_is_readable_only_by_own_company_after_confirmation(vot
 @pytest.mark.variation
 def test_offline_answer_is_emailed_to_contact_address_if_company_has_no_users(voting):
     entry = record_answer(voting)
-    seat = db.read(lambda s, _a: members.list_active_seats(s, voting.member_ids[0]), voting.staff)[0]
-    db.run(members.end_seat, system_actor(LATER), seat_id=seat.id)
+    seat = db.read(lambda s, _a: list_active_seats(s, voting.member_ids[0]), voting.staff)[0]
+    db.run(end_seat, system_actor(LATER), seat_id=seat.id)
     confirm(voting, entry)
     assert [email.recipient for email in list_emails("signoffs/recorded")] == ["legal0@example.example"]
 
@@ -320,7 +322,7 @@ def test_offline_answer_stores_given_consents(voting):
 
 
 def test_offline_approval_of_joint_issuer_needs_public_name_and_prints_its_signer(scenario):
-    options = {"options": campaigns.LetterOptions(), "issuers": scenario.member_ids[:1]}
+    options = {"options": LetterOptions(), "issuers": scenario.member_ids[:1]}
     db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, **options)
     scenario.open()
     scenario.files, scenario.second = MemoryFileStore(), add_user("Second")

@@ -3,7 +3,8 @@
 import random
 from typing import Any
 
-from portal.signoffs.quorum.evaluation import VoteChoice, Voter, parse_rule
+from portal.signoffs.quorum.evaluation import VoteChoice, Voter
+from portal.signoffs.quorum.rules import parse_rule
 
 CATEGORIES = ("animation", "music", "games")
 

@@ -14,7 +14,7 @@ from portal.signoffs.quorum.builder import (
     parse_rule_form,
     tree_to_rule,
 )
-from portal.signoffs.quorum.evaluation import parse_rule
+from portal.signoffs.quorum.rules import parse_rule
 from tests.signoffs.quorum.test_evaluation import RULES
 from tests.support.tiers import sample_size
 

@@ -8,19 +8,17 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from portal.core.errors import ValidationError
-from portal.signoffs.quorum.evaluation import (
+from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum
+from portal.signoffs.quorum.page_wording import reword_rule
+from portal.signoffs.quorum.rules import (
     RULE_PRESETS,
-    VoteChoice,
-    Voter,
     bind_members,
     describe_quorum_rule,
-    evaluate_quorum,
     list_named_members,
     parse_rule,
     parse_rule_file,
     parse_share,
 )
-from portal.signoffs.quorum.page_wording import reword_rule
 from tests.signoffs.quorum.brute_force import evaluate_by_brute_force
 from tests.support.tiers import sample_size
 

@@ -6,13 +6,8 @@ from itertools import combinations, product
 
 import pytest
 
-from portal.signoffs.quorum.evaluation import (
-    VoteChoice,
-    Voter,
-    describe_quorum_rule,
-    evaluate_quorum,
-    parse_rule,
-)
+from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum
+from portal.signoffs.quorum.rules import describe_quorum_rule, parse_rule
 from portal.signoffs.quorum.shortfall import ApprovalShortfall, compute_shortfall
 from tests.signoffs.quorum import random_rules
 from tests.signoffs.quorum.brute_force import evaluate_by_brute_force

@@ -18,6 +18,7 @@ from portal.signoffs.receipts.labels import describe_receipt_authority
 from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from portal.signoffs.receipts.verification import verify_logged
+from portal.signoffs.tally import current_signoffs
 from tests.lib.pdf.poppler import check_with_qpdf, extract_pdf_pages, strip_whitespace
 from tests.support.tiers import SOAK
 
@@ -83,7 +84,7 @@ def test_receipt_pdf_reveals_nothing_about_other_companies(scenario, proof):
     content = json.dumps(proof, ensure_ascii=False) + "".join(
         extract_pdf_pages(render_receipt_pdf(proof, "en"), "-raw")
     )
-    others = db.read(lambda s, act: service.current_signoffs(s, scenario.round.id, act.at), scenario.staff)
+    others = db.read(lambda s, act: current_signoffs(s, scenario.round.id, act.at), scenario.staff)
     for member_id in scenario.member_ids[1:]:
         act = others[member_id]
         canaries = (

@@ -15,6 +15,7 @@ from portal.core.actor import system_actor
 from portal.core.errors import NotFound
 from portal.signoffs import service
 from portal.signoffs.receipts.verification import verify_logged
+from portal.signoffs.tally import list_signoff_history
 
 
 @pytest.fixture
@@ -93,7 +94,7 @@ def test_tampered_or_malformed_receipt_proof_fails_verification(scenario, key, l
 
 def get_latest_signoff_id(scenario, index):
     with db.get_database().readers() as session:
-        return service.list_signoff_history(session, scenario.round.id, scenario.member_ids[index])[-1].id
+        return list_signoff_history(session, scenario.round.id, scenario.member_ids[index])[-1].id
 
 
 # --- On the command line ---

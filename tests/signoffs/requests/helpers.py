@@ -7,7 +7,8 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.identity import service as identity
+from portal.core.digest import hash_token
+from portal.identity.people.service import create_person
 from portal.members.models import Association
 from portal.notifications import mailer
 from portal.notifications.models import Message
@@ -27,7 +28,7 @@ def anonymous_actor(**later):
 
 def proven_invitee(token, **later):
     """Return an anonymous actor who has entered the code for the invitation that *token* opens."""
-    return replace(anonymous_actor(**later), proven_invitation=identity.hash_token(token))
+    return replace(anonymous_actor(**later), proven_invitation=hash_token(token))
 
 
 def prove_address(client, path):
@@ -80,7 +81,7 @@ def manage(scenario, use_case):
 
 def get_code(token, **later):
     """Request an emailed code for the link, and return it."""
-    db.run(requests.send_code, anonymous_actor(**later), token=token)
+    db.run(codes.send_code, anonymous_actor(**later), token=token)
     return read_secret("signoffs/code")["code"]
 
 
@@ -99,7 +100,7 @@ def client_with(app, session_grant):
 
 def create_account(email=EMAIL, name="Kana Mori"):
     return db.run(
-        identity.create_person,
+        create_person,
         anonymous_actor(),
         email=email,
         name=name,

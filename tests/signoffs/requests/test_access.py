@@ -11,16 +11,20 @@ from portal.core.actor import Factor, FactorKind
 from portal.core.errors import Conflict, Forbidden, NotFound, RateLimitExceeded, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.identity.login.password_reset import JOB
+from portal.identity.login.password_reset import JOB, request_password_reset, send_reset_link
+from portal.identity.sessions import open_session
 from portal.jobs.models import Job
-from portal.members import service as members
-from portal.signoffs import service as signoffs
+from portal.members.invitations.answers import accept_invitation
+from portal.members.invitations.service import invite_person
+from portal.members.seats.service import add_seat, list_active_seats, list_person_seats
+from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.receipts.labels import describe_receipt_authority
 from portal.signoffs.receipts.layouts import v2 as layout_v2
 from portal.signoffs.receipts.layouts.v2_labels import WordingV2
 from portal.signoffs.requests import scope
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.grants import declare_authority
+from portal.signoffs.rounds.closing import cancel_round
 from portal.tasks import service as tasks
 from portal.web.access import PUBLIC, get_endpoint_access
 from portal.works.lists.signed import explain_list_lock
@@ -47,8 +51,8 @@ from tests.support.sessions import ensure_authenticator, start_test_session
 
 
 def sign(vote, act, **changes):
-    db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
-    return db.run(signoffs.submit_signoff, act, **answer(vote, **changes))
+    db.run(declare_authority, act, round_id=vote.round.id, title="General Counsel")
+    return db.run(submit_signoff, act, **answer(vote, **changes))
 
 
 def asks_to_sign_in(response):
@@ -59,7 +63,7 @@ def asks_to_sign_in(response):
 def test_evidence_describes_requested_signers_authority_as_declared_not_verified(app, vote):
     act = get_signer_actor(app, vote, send_request(vote))
     with pytest.raises(ValidationError):
-        db.run(signoffs.submit_signoff, act, **answer(vote))
+        db.run(submit_signoff, act, **answer(vote))
     receipt = sign(vote, act).document
     evidence = receipt["act"]["evidence"]
     assert (evidence["authority"], evidence["authority_record"]) == ("General Counsel", None)
@@ -77,7 +81,7 @@ def test_evidence_describes_requested_signers_authority_as_declared_not_verified
 def test_code_session_is_anonymous_outside_endpoint_allowlist(app, vote):
     """The person's own seats, even as administrator, are not accessible."""
     person = create_account()
-    db.run(members.add_seat, vote.staff, person_id=person.id, member_id=None, roles=[Role.administrator])
+    db.run(add_seat, vote.staff, person_id=person.id, member_id=None, roles=[Role.administrator])
     session_grant = start_code_session(send_request(vote))
     ids = {"campaign_id": vote.campaign_id, "round_id": vote.round.id, "letter_id": vote.letter_id}
     reached = set()
@@ -109,7 +113,7 @@ def test_code_session_is_anonymous_outside_endpoint_allowlist(app, vote):
 
 def test_code_session_cannot_access_other_campaign_or_company(app, vote):
     other_receipt = db.run(
-        signoffs.submit_signoff,
+        submit_signoff,
         vote.at(vote.signatories[vote.member_ids[1]], anonymous_actor().at),
         **answer(vote, 1),
     )
@@ -150,18 +154,18 @@ def test_code_session_ends_on_revocation_or_second_factor_enrolment(app, vote, c
 
 def test_revoking_request_rejects_answer_in_flight(app, vote):
     act = get_signer_actor(app, vote, send_request(vote))
-    db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
+    db.run(declare_authority, act, round_id=vote.round.id, title="General Counsel")
     manage(vote, dismiss_requests)
     with pytest.raises(Forbidden):
-        db.run(signoffs.submit_signoff, act, **answer(vote))
+        db.run(submit_signoff, act, **answer(vote))
 
 
 def test_code_session_actor_cannot_sign_in_new_round(app, vote):
     act = get_signer_actor(app, vote, send_request(vote))
-    db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
-    db.run(signoffs.cancel_round, vote.staff, round_id=vote.round.id, reason="Starting again.")
+    db.run(declare_authority, act, round_id=vote.round.id, title="General Counsel")
+    db.run(cancel_round, vote.staff, round_id=vote.round.id, reason="Starting again.")
     with pytest.raises(NotFound):
-        db.run(signoffs.submit_signoff, act, **answer(open_vote(vote)))
+        db.run(submit_signoff, act, **answer(open_vote(vote)))
 
 
 def test_works_delegate_cannot_sign_and_loses_access_when_signer_is_replaced(app, vote):
@@ -202,24 +206,22 @@ def test_delegation_is_rate_limited(app, vote):
 
 def test_code_user_gets_password_by_invitation_but_not_by_reset(app, vote):
     person_id = start_code_session(send_request(vote)).person_id
-    identity.request_password_reset(anonymous_actor(), email=EMAIL)
+    request_password_reset(anonymous_actor(), email=EMAIL)
     payload = db.read(
         lambda s, _act: s.scalar(sa.select(Job.payload).where(Job.kind == JOB)), anonymous_actor()
     )
-    identity.send_reset_link(vote.staff, payload)
+    send_reset_link(vote.staff, payload)
     templates = db.read(
         lambda s, _act: set(s.scalars(sa.text("SELECT template FROM message"))), anonymous_actor()
     )
     assert "identity/reset" not in templates
-    assert (
-        db.read(lambda session, _act: members.list_person_seats(session, person_id), anonymous_actor()) == ()
-    )
+    assert db.read(lambda session, _act: list_person_seats(session, person_id), anonymous_actor()) == ()
 
     def invite_and_accept(member):
         invitee = {"email": EMAIL, "name": "Kana Mori", "roles": [Role.viewer]}
-        db.run(members.invite_person, vote.staff, **invitee, member_id=vote.member_ids[member])
+        db.run(invite_person, vote.staff, **invitee, member_id=vote.member_ids[member])
         token = read_secret("invitation")["path"].rpartition("/")[2]
-        return db.run(members.accept_invitation, anonymous_actor(), token=token, password=PASSWORD)
+        return db.run(accept_invitation, anonymous_actor(), token=token, password=PASSWORD)
 
     assert invite_and_accept(0).person_id == person_id
     with pytest.raises(Conflict, match="Sign in"):
@@ -227,12 +229,12 @@ def test_code_user_gets_password_by_invitation_but_not_by_reset(app, vote):
 
 
 def test_invitation_cannot_take_over_passwordless_account_with_seat(vote):
-    seat = db.read(lambda s, _act: members.list_active_seats(s, vote.member_ids[1]), vote.staff)[0]
+    seat = db.read(lambda s, _act: list_active_seats(s, vote.member_ids[1]), vote.staff)[0]
     invitee = {"email": seat.email, "name": "Kana Mori", "roles": [Role.viewer]}
-    db.run(members.invite_person, vote.staff, **invitee, member_id=vote.member_ids[0])
+    db.run(invite_person, vote.staff, **invitee, member_id=vote.member_ids[0])
     token = read_secret("invitation")["path"].rpartition("/")[2]
     with pytest.raises(Conflict, match="Sign in"):
-        db.run(members.accept_invitation, anonymous_actor(), token=token, password=PASSWORD)
+        db.run(accept_invitation, anonymous_actor(), token=token, password=PASSWORD)
 
 
 def test_password_session_gets_signer_role_only_for_requested_email_address(app, vote):
@@ -240,7 +242,7 @@ def test_password_session_gets_signer_role_only_for_requested_email_address(app,
     for email, expected in ((EMAIL, {Role.signatory}), ("forwarded@company.example", set())):
         factors = [Factor(FactorKind.password, anonymous_actor().at)]
         session_grant = db.run(
-            identity.open_session, anonymous_actor(), person_id=create_account(email).id, factors=factors
+            open_session, anonymous_actor(), person_id=create_account(email).id, factors=factors
         )
         assert actor_at(app, session_grant, f"/sign/{token}").roles == expected
 
@@ -281,7 +283,7 @@ def test_forwarded_link_reveals_no_private_data_and_grants_no_access(app, vote):
 
 def test_staff_user_signing_for_company_regains_staff_seat_on_other_pages(app, vote):
     person = create_account()
-    db.run(members.add_seat, vote.staff, person_id=person.id, member_id=None, roles=[Role.case_manager])
+    db.run(add_seat, vote.staff, person_id=person.id, member_id=None, roles=[Role.case_manager])
     ensure_authenticator(person.id)
     client, page = client_with(app, start_test_session(person.id)), f"/rounds/{vote.round.id}/sign"
     assert client.get(f"/sign/{send_request(vote)}").location == page

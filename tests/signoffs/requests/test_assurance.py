@@ -9,12 +9,15 @@ from portal.campaigns import service as campaigns
 from portal.core.assurance import Assurance
 from portal.core.errors import Forbidden, StepUpRequiredError
 from portal.core.permissions import Permission, Role
-from portal.identity import service as identity
-from portal.members import service as members
-from portal.signoffs import service as signoffs
+from portal.identity.login.step_up import perform_step_up
+from portal.identity.mfa.verification import SubmittedCredentials
+from portal.identity.sessions import open_session
+from portal.members.invitations.answers import read_invitation
+from portal.members.seats.service import add_seat
+from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.receipts.layouts import v2 as layout_v2
 from portal.signoffs.receipts.layouts.v2_labels import WordingV2
-from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.links import open_link
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.seat_check import needs_second_person
 from tests.application.small_app import submit
@@ -77,7 +80,7 @@ def test_sign_in_replaces_step_up_for_15_minutes_at_standard(app, vote):
 def test_evidence_omits_step_up_when_recent_sign_in_was_used(vote):
     act = vote.at(vote.signatories[vote.member_ids[0]], anonymous_actor().at)
     act = replace(act, proof=replace(act.proof, from_sign_in=True))
-    receipt = db.run(signoffs.submit_signoff, act, **answer(vote)).document
+    receipt = db.run(submit_signoff, act, **answer(vote)).document
     assert receipt["act"]["evidence"]["proof"] is None
     printed = dict(layout_v2._list_answer_rows(receipt, WordingV2("en")))
     assert "authority_stated_by" in printed  # The seat was granted without a verified claim.
@@ -85,7 +88,7 @@ def test_evidence_omits_step_up_when_recent_sign_in_was_used(vote):
 
 
 def test_staff_need_a_second_factor_at_standard(app, vote):
-    grant = db.run(identity.open_session, anonymous_actor(), person_id=vote.staff.person_id, factors=[])
+    grant = db.run(open_session, anonymous_actor(), person_id=vote.staff.person_id, factors=[])
     assert client_with(app, grant).get("/members").location.startswith("/account/second-factor")
 
 
@@ -99,9 +102,7 @@ def test_second_person_is_needed_at_strict_or_when_colleague_exists(vote):
         return db.read(needs_second_person, vote.staff, frame=frame, permission=Permission.answer_confirm)
 
     assert (needs_two(vote.round.frame), needs_two({})) == (False, True)
-    db.run(
-        members.add_seat, vote.staff, person_id=create_account().id, member_id=None, roles=[Role.case_manager]
-    )
+    db.run(add_seat, vote.staff, person_id=create_account().id, member_id=None, roles=[Role.case_manager])
     assert needs_two(vote.round.frame)
     with pytest.raises(Forbidden):
         corrections.confirm(vote, corrections.propose(vote), vote.staff)
@@ -114,7 +115,7 @@ def test_signature_request_at_strict_is_invitation_with_step_up_and_enrolment(ap
     with pytest.raises(Forbidden, match="Ask the association"):
         send_request(vote, act=vote.at(vote.signatories[vote.member_ids[0]], anonymous_actor().at))
     token = send_request(vote)
-    assert db.read(requests.open_link, anonymous_actor(), token=token).awaits_enrolment
+    assert db.read(open_link, anonymous_actor(), token=token).awaits_enrolment
     client, page = app.test_client(), f"/rounds/{vote.round.id}/sign"
     prove_address(client, f"/invitation/{token}")
     fields = {"answer": "accept", "name": "Kana Mori", "password": PASSWORD}
@@ -125,18 +126,16 @@ def test_signature_request_at_strict_is_invitation_with_step_up_and_enrolment(ap
 def test_revoking_a_strict_request_revokes_its_invitation(draft):
     token = send_request(open_vote(draft, "strict"))
     manage(draft, dismiss_requests)
-    assert db.read(members.read_invitation, anonymous_actor(), token=token).state == "revoked"
+    assert db.read(read_invitation, anonymous_actor(), token=token).state == "revoked"
 
 
 @pytest.mark.variation
 def test_step_up_accepts_correct_password_despite_wrong_code(vote):
     person = create_account()
     ensure_authenticator(person.id)
-    credentials = identity.SubmittedCredentials(password=PASSWORD, code="00000")
+    credentials = SubmittedCredentials(password=PASSWORD, code="00000")
     token = start_test_session(person.id).token
-    proof, _grant = identity.perform_step_up(
-        token, Permission.signoff_place, "about", credentials, anonymous_actor()
-    )
+    proof, _grant = perform_step_up(token, Permission.signoff_place, "about", credentials, anonymous_actor())
     assert [factor.kind for factor in proof.factors] == ["password"]
 
 

@@ -14,9 +14,12 @@ from portal.letters import supplements
 from portal.members.invitations.signers import Invitee
 from portal.people import member_merge
 from portal.sending import service as sending
+from portal.sending.drafts import list_signers
+from portal.sending.signers import Signer
 from portal.signoffs.corrections.objections import get_amended_answer_status
 from portal.signoffs.requests import overview
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.recipients import list_letter_signers
 from tests.letters.register.issued import SILENT, is_accessible, issue_letter
@@ -67,7 +70,7 @@ def change_signer(issued, member=2):
 def find_round(token):
     """Return the id of the round that the link opens, or None if it is not valid."""
     try:
-        return db.read(requests.open_link, anonymous_actor(), token=token).round_id
+        return db.read(open_link, anonymous_actor(), token=token).round_id
     except NotFound:
         return None
 
@@ -163,7 +166,7 @@ def test_follow_up_keeps_signers_and_the_way_to_the_first_letter(issued):
     staff, original = issued.scenario.staff, issued.issue.letter_id
     text = db.fetch(drafting.load_revision, issued.scenario.round.revision_id).document
     letter = db.run(follow_ups.create_follow_up_letter, staff, letter_id=original, text=text)
-    signers = db.read(sending.list_signers, staff, letter_id=letter.id)
+    signers = db.read(list_signers, staff, letter_id=letter.id)
     assert {signer.email for signer in signers} == {EMAIL, SILENT}
     terms = {"rule": "1", "deadline": staff.at + timedelta(days=3)}
     view = db.run(sending.send_for_signature, staff, letter_id=letter.id, signers=signers, **terms)
@@ -174,7 +177,7 @@ def test_follow_up_keeps_signers_and_the_way_to_the_first_letter(issued):
     assert f"/drafts/{original}/current" not in issued.open_link(issued.token)
     withdraw(client, issued)
     third = db.run(follow_ups.create_follow_up_letter, staff, letter_id=original, text=text)
-    assert [signer.email for signer in db.read(sending.list_signers, staff, letter_id=third.id)] == [SILENT]
+    assert [signer.email for signer in db.read(list_signers, staff, letter_id=third.id)] == [SILENT]
 
 
 @pytest.mark.integration
@@ -183,7 +186,7 @@ def test_link_prefers_its_supplement_and_announces_a_follow_up(issued):
     staff, text = scenario.staff, db.fetch(drafting.load_revision, scenario.round.revision_id).document
     ask_late(issued)
     letter = db.run(follow_ups.create_follow_up_letter, staff, letter_id=original, text=text)
-    signers = db.read(sending.list_signers, staff, letter_id=letter.id)
+    signers = db.read(list_signers, staff, letter_id=letter.id)
     terms = {"rule": "1", "deadline": staff.at + timedelta(days=3)}
     view = db.run(sending.send_for_signature, staff, letter_id=letter.id, signers=signers, **terms)
     assert (find_round(issued.silent_token), find_round(issued.token)) == (scenario.round.id, view.id)
@@ -247,7 +250,7 @@ def test_merged_company_can_read_the_status_of_its_corrected_answer(issued):
 def test_company_on_a_supplements_roll_without_a_request_can_be_asked(issued):
     open_supplement(issued)
     scenario = issued.scenario
-    signers = [sending.Signer("Company 2, Inc.", "Kana Mori", SILENT, scenario.member_ids[2])]
+    signers = [Signer("Company 2, Inc.", "Kana Mori", SILENT, scenario.member_ids[2])]
     terms = {"rule": "1", "deadline": scenario.round.deadline}
     db.run(sending.send_for_signature, scenario.staff, letter_id=scenario.letter_id, signers=signers, **terms)
     assert list_addresses(issued, scenario.letter_id) == [SILENT]

@@ -12,9 +12,9 @@ from portal import db
 from portal.core.encryption import get_current_secret
 from portal.core.errors import Forbidden, NotFound, RateLimitExceeded, ValidationError
 from portal.identity import rate_limits
-from portal.identity import service as identity
+from portal.identity.accounts import disable_account
 from portal.notifications import mailer
-from portal.signoffs.requests import codes
+from portal.signoffs.requests import codes, links
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.privacy import erase_signer
@@ -44,7 +44,7 @@ def distinct_codes(monkeypatch):
 
 
 def open_link(token, **later):
-    return db.read(requests.open_link, anonymous_actor(**later), token=token)
+    return db.read(links.open_link, anonymous_actor(**later), token=token)
 
 
 def use_code(token, code, **later):
@@ -242,9 +242,9 @@ def test_slow_code_guessing_locks_link_until_resent(vote):
 def test_code_requests_are_rate_limited(vote):
     token, act = send_request(vote), anonymous_actor()
     for _ in range(3):
-        db.run(requests.send_code, act, token=token)
+        db.run(codes.send_code, act, token=token)
     with pytest.raises(RateLimitExceeded):
-        db.run(requests.send_code, act, token=token)
+        db.run(codes.send_code, act, token=token)
 
 
 @pytest.mark.parametrize("reason", ["second factor", "everyone", "provider", "linked", "disabled"])
@@ -262,7 +262,7 @@ def test_emailed_code_is_rejected_if_account_needs_stronger_sign_in_or_is_disabl
         "everyone": lambda: configure(second_factor_for_all=True),
         "provider": lambda: db.run(add_provider, vote.staff, "company.example"),
         "linked": lambda: db.run(add_provider, vote.staff, "elsewhere.example"),
-        "disabled": lambda: db.run(identity.disable_account, vote.staff, person_id=person.id),
+        "disabled": lambda: db.run(disable_account, vote.staff, person_id=person.id),
     }[reason]()
     assert open_link(token).needs_sign_in
     for attempt in (lambda: get_code(token), lambda: use_code(token, code)):

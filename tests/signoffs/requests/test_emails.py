@@ -4,7 +4,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.notifications import delivery, mailer
+from portal.notifications import mailer
+from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
 from tests.signoffs.requests.helpers import EMAIL, anonymous_actor, open_vote, send_request
 
@@ -14,7 +15,7 @@ pytestmark = pytest.mark.variation
 def render_for_signer(template):
     query = sa.select(Message.context).where(Message.template == template, Message.recipient == EMAIL)
     contexts = db.read(lambda session, _act: session.scalars(query).all(), anonymous_actor())
-    return [delivery.render_email(template, "en", context, mailer.get_mailer())[1] for context in contexts]
+    return [render_email(template, "en", context, mailer.get_mailer())[1] for context in contexts]
 
 
 def test_receipt_email_without_link_refers_signer_to_request_email(scenario):

@@ -5,19 +5,20 @@ from dataclasses import replace
 import pytest
 
 from portal import db
-from portal.campaigns.service import answer_invitation
+from portal.campaigns.participation import answer_invitation
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.correspondence.escalation.mandates import set_mandate
 from portal.drafting.service import load_revision
 from portal.identity.models import Person
 from portal.letters.supplements import withdraw_name
-from portal.members import service as members
 from portal.members.invitations import signers
+from portal.members.invitations.answers import accept_invitation
 from portal.members.invitations.handover import hand_over
 from portal.members.people.service import remove_person
 from portal.members.people.signers import get_company_signers, is_company_signer
 from portal.members.seats.authority import withdraw_authority
+from portal.members.seats.service import end_seat, list_active_seats
 from portal.signoffs.answers.reservations import lift_reservation
 from portal.signoffs.corrections.objections import object_to_amendments
 from portal.signoffs.requests import service as requests
@@ -46,7 +47,7 @@ def appoint(vote, name="Nao Oda", email="successor@company.example", act=None):
 
 
 def find_seat(vote, person_id):
-    seats = db.fetch(members.list_active_seats, vote.member_ids[0])
+    seats = db.fetch(list_active_seats, vote.member_ids[0])
     return next((seat for seat in seats if seat.person_id == person_id), None)
 
 
@@ -56,7 +57,7 @@ def change_address(session, _act, person_id, address):
 
 
 def remove(vote, seat):
-    db.run(members.end_seat, vote.staff, seat_id=seat.id)
+    db.run(end_seat, vote.staff, seat_id=seat.id)
 
 
 def remove_after_address_change(vote, seat):
@@ -67,12 +68,12 @@ def remove_after_address_change(vote, seat):
 def hand_to_successor(vote, seat):
     db.run(hand_over, vote.staff, seat_id=seat.id, email="successor@company.example", name="Nao Oda")
     token = read_secret("invitation")["path"].rpartition("/")[2]
-    return db.run(members.accept_invitation, proven_invitee(token), token=token, password=PASSWORD).person_id
+    return db.run(accept_invitation, proven_invitee(token), token=token, password=PASSWORD).person_id
 
 
 def enrol(vote):
     token = send_request(vote)
-    return db.run(members.accept_invitation, proven_invitee(token), token=token, password=PASSWORD).person_id
+    return db.run(accept_invitation, proven_invitee(token), token=token, password=PASSWORD).person_id
 
 
 @pytest.mark.parametrize("assurance", ["standard", "strict"])

@@ -8,10 +8,10 @@ from portal import db
 from portal.core.errors import Forbidden, NotFound, ValidationError
 from portal.core.ids import new_id
 from portal.correspondence.visibility import require_participant
-from portal.signoffs import service as signoffs
 from portal.signoffs.answers import company_names, participation
+from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.requests import codes
-from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.grants import declare_authority
 from tests.signoffs.requests.helpers import (
     anonymous_actor,
     answer,
@@ -28,7 +28,7 @@ def test_link_to_another_letter_cannot_read_declare_or_hand_over(app, vote):
     with pytest.raises(NotFound):
         db.read(participation.get_own_stage, act, round_id=vote.round.id)
     with pytest.raises(NotFound):
-        db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
+        db.run(declare_authority, act, round_id=vote.round.id, title="General Counsel")
     with pytest.raises(NotFound):
         send_request(vote, "chief@company.example", act=act)
 
@@ -36,7 +36,7 @@ def test_link_to_another_letter_cannot_read_declare_or_hand_over(app, vote):
 def test_link_alone_cannot_sign_prepare_read_correspondence_or_invite(app, vote):
     act = get_signer_actor(app, vote, send_request(vote))
     with pytest.raises(ValidationError):  # The signer has not declared their authority.
-        db.run(signoffs.submit_signoff, act, **answer(vote))
+        db.run(submit_signoff, act, **answer(vote))
     with pytest.raises(Forbidden, match="user account"):
         db.run(company_names.prepare_name, act, round_id=vote.round.id, shown="")
     with pytest.raises(NotFound):

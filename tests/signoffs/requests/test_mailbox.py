@@ -9,7 +9,7 @@ from portal import db
 from portal.core.actor import Factor, FactorKind
 from portal.core.errors import Forbidden, RateLimitExceeded, ValidationError
 from portal.core.permissions import Permission
-from portal.identity import service as identity
+from portal.identity.sessions import load_session, open_session
 from portal.members.models import Member
 from portal.members.people.appointments import clear_appointee
 from portal.signoffs.requests import grants, links, mailbox
@@ -207,7 +207,7 @@ def test_session_acts_after_link_has_expired(vote):
     token, later = send_request(vote), visitor(days=40)
     grant = sign_in(days=40)
     (role,) = db.read(mailbox.list_roles, later, token=grant.token)
-    factors = db.fetch(identity.load_session, grant.token, later.at).factors
+    factors = db.fetch(load_session, grant.token, later.at).factors
     act = mailbox.act_as(replace(later, factors=factors), role)
     assert db.run(grants.require_declared_authority, act, permission=Permission.signoff_place, binding=False)
     assert db.read(links.find_unexpired_request_id, act, token) is None
@@ -216,5 +216,5 @@ def test_session_acts_after_link_has_expired(vote):
 def test_password_session_needs_the_link_for_a_company_without_its_seat(vote):
     send_request(vote)
     factors = [Factor(FactorKind.password, visitor().at)]
-    grant = db.run(identity.open_session, visitor(), person_id=create_account().id, factors=factors)
+    grant = db.run(open_session, visitor(), person_id=create_account().id, factors=factors)
     assert list_companies(grant) == []

@@ -11,9 +11,12 @@ from portal.core.errors import Conflict
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.identity.models import OidcIdentity, OidcProvider, Person
-from portal.members import service as members
+from portal.members.accounts import disable_person
+from portal.members.invitations.answers import accept_invitation, decline_invitation
+from portal.members.invitations.service import invite_person, revoke_invitation
 from portal.members.models import Invitation, Seat
 from portal.members.seats.authority import withdraw_authority
+from portal.members.seats.service import list_active_seats, load_seat
 from portal.signoffs.requests.obstacles import map_obstacles
 from portal.signoffs.rounds import reminders
 from tests.bench.query_counter import count_queries
@@ -36,28 +39,26 @@ def answer_invitation(use_case, **arguments):
 
 
 def enrol():
-    return db.fetch(
-        members.load_seat, answer_invitation(members.accept_invitation, password=PASSWORD).seat_id
-    )
+    return db.fetch(load_seat, answer_invitation(accept_invitation, password=PASSWORD).seat_id)
 
 
 def decline(_vote):
-    answer_invitation(members.decline_invitation, reason="")
+    answer_invitation(decline_invitation, reason="")
 
 
 def invite_separately(vote):
     decline(vote)
     person = {"email": EMAIL, "name": "Kana Mori", "language": "en", "authority": "Counsel"}
-    db.run(members.invite_person, vote.staff, member_id=vote.member_ids[0], roles=[Role.signatory], **person)
+    db.run(invite_person, vote.staff, member_id=vote.member_ids[0], roles=[Role.signatory], **person)
 
 
 def revoke(vote):
     invitation_id = db.fetch(lambda session: session.scalar(sa.select(Invitation.id)))
-    db.run(members.revoke_invitation, vote.staff, invitation_id=invitation_id)
+    db.run(revoke_invitation, vote.staff, invitation_id=invitation_id)
 
 
 def disable(vote):
-    db.run(members.disable_person, system_actor(vote.staff.at), person_id=enrol().person_id)
+    db.run(disable_person, system_actor(vote.staff.at), person_id=enrol().person_id)
 
 
 def remove_role(_vote):
@@ -170,7 +171,7 @@ def test_statements_do_not_grow_with_the_signers(strict):
 def test_asked_person_and_officer_learn_who_signed_instead(app, draft, level):
     vote = open_vote(draft, level)
     send_request(vote)
-    (seat,) = db.fetch(members.list_active_seats, vote.member_ids[1])
+    (seat,) = db.fetch(list_active_seats, vote.member_ids[1])
     send_request(vote, seat.email, 1)
     vote.carry()
     send_request(vote, "later@company.example", 2)

@@ -9,9 +9,9 @@ from alembic.migration import MigrationContext
 from alembic.operations import Operations
 
 from portal import db
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from portal.identity.models import Person
-from portal.members import service as members
+from portal.members.invitations.answers import accept_invitation
 from portal.members.member_merge import merge_entry
 from portal.members.models import Invitation, Seat
 from portal.notifications.models import Message
@@ -86,7 +86,7 @@ def test_upgrade_follows_a_merge_and_a_changed_address(vote):
 def test_upgrade_revokes_a_removed_signers_later_invitation_in_the_case(draft):
     vote = open_vote(draft, "strict")
     token = send_request(vote)
-    remove(db.run(members.accept_invitation, proven_invitee(token), token=token, password=PASSWORD).person_id)
+    remove(db.run(accept_invitation, proven_invitee(token), token=token, password=PASSWORD).person_id)
     send_request(vote)
     upgrade()
     assert select(Invitation.state) == {"accepted", "revoked"}

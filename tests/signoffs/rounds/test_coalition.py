@@ -14,8 +14,10 @@ from portal.signoffs.rounds.coalition import (
     resolve_coalition,
 )
 from portal.works.fields.work import WorkRow
+from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.scenario import CONSENTS
 from tests.support.scenarios.voting_site import check_before_sending
+from tests.support.stubs import replace_function
 
 NAMES = {
     "m1": {"ja": "株式会社あおば動画", "en": "Aoba Animation Co., Ltd."},
@@ -130,13 +132,12 @@ def test_coalition_paragraph_omits_unlistable_work():
 def voting(scenario, monkeypatch):
     """Make members 0 and 1 the brief's examples, each with one work, and add an unknown name."""
     from portal.drafting import service as drafting
-    from portal.works import service as works
 
     rows = {
         scenario.submissions[member].id: [WorkRow(title=f"Work {n}", title_ja=f"作品{n}")]
         for n, member in enumerate(scenario.member_ids[:2])
     }
-    monkeypatch.setattr(works, "load_submission_rows", lambda _session, submission: rows.get(submission, ()))
+    replace_function(monkeypatch, load_submission_rows, lambda _session, submission: rows.get(submission, ()))
     names = [
         line.names["en"]
         for line in db.read(lambda session, act: list_roll_members(session, scenario), scenario.staff)
@@ -158,9 +159,9 @@ def voting(scenario, monkeypatch):
 
 
 def list_roll_members(session, scenario):
-    from portal.members import service as members
+    from portal.members.registry.service import roll_members
 
-    return members.roll_members(session, scenario.member_ids)
+    return roll_members(session, scenario.member_ids)
 
 
 def preview_paragraph(scenario, act, language="en"):

@@ -13,7 +13,7 @@ from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, PortalError, StaleDataError, ValidationError
 from portal.core.permissions import Role
 from portal.signoffs import service as signoffs
-from portal.signoffs.models import DeadlineChange
+from portal.signoffs.models import DeadlineChange, Visibility
 from portal.signoffs.rounds import closing, extension
 from tests.signoffs.scenario import AT, DEADLINE, DUE
 from tests.signoffs.scenario import LATER as DUE_LATER
@@ -26,7 +26,7 @@ LATER = DEADLINE + timedelta(days=7)
 def extend(scenario, deadline=LATER, *, at=AT, reason="Two boards meet next week.", shown=None, **options):
     act = replace(scenario.staff, at=at)
     return db.run(
-        signoffs.extend_round,
+        extension.extend_round,
         act,
         round_id=scenario.round.id,
         deadline=deadline,
@@ -43,7 +43,7 @@ def publish_new_revision(scenario):
 
 def list_extensions(scenario):
     extensions = db.read(
-        lambda session, _act: signoffs.get_deadline_extensions(session, [scenario.round.id]), scenario.staff
+        lambda session, _act: extension.get_deadline_extensions(session, [scenario.round.id]), scenario.staff
     )
     return extensions.get(scenario.round.id, ())
 
@@ -120,7 +120,7 @@ def test_expired_vote_cannot_be_extended(scenario):
     scenario.open()
     with pytest.raises(Conflict):
         extend(scenario, at=DEADLINE)  # Overdue, but not closed yet.
-    signoffs.close_due_rounds(scenario.at(scenario.staff, DEADLINE))
+    closing.close_due_rounds(scenario.at(scenario.staff, DEADLINE))
     assert scenario.now().state == "lapsed"
     with pytest.raises(Conflict):
         extend(scenario)
@@ -138,14 +138,14 @@ def test_concurrent_close_and_extension_have_one_consistent_outcome(scenario):
     for _ in range(4):
         scenario.open()
         results = run_concurrently(
-            *[lambda: db.run(signoffs.close_round_if_due, system_actor(DEADLINE), scenario.round.id)] * 2,
+            *[lambda: db.run(closing.close_round_if_due, system_actor(DEADLINE), scenario.round.id)] * 2,
             *[lambda: extend(scenario, at=DEADLINE - timedelta(seconds=1), shown=DEADLINE)] * 2,
         )
         view, extensions = scenario.now(), list_extensions(scenario)
         extended = [result for result in results[2:] if not isinstance(result, PortalError)]
         if view.state == "open":
             assert (view.deadline, len(extensions), len(extended)) == (LATER, 1, 1)
-            db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Again.")
+            db.run(closing.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Again.")
         else:
             assert (view.state, view.deadline, extensions, extended) == ("lapsed", DEADLINE, (), [])
 
@@ -168,7 +168,7 @@ def test_round_both_lapses_and_is_extended_if_lock_is_removed(make_scenario, req
         monkeypatch.setattr(closing.db, "lock_row", unlocked)
         monkeypatch.setattr(closing.drafting, "lock_letter", lambda *_a: None)
         run_concurrently(
-            lambda: db.run(signoffs.close_round_if_due, system_actor(DEADLINE), scenario.round.id),
+            lambda: db.run(closing.close_round_if_due, system_actor(DEADLINE), scenario.round.id),
             lambda: extend(scenario, at=DEADLINE - timedelta(seconds=1), shown=DEADLINE),
         )
         assert scenario.now().state == "lapsed"
@@ -186,15 +186,15 @@ VISIBILITY_LEVELS = ("names", "counts", "nothing")
 @pytest.mark.integration
 @pytest.mark.parametrize(("current", "requested"), itertools.product(VISIBILITY_LEVELS, VISIBILITY_LEVELS))
 def test_vote_visibility_can_be_restricted_but_not_widened(scenario, current, requested):
-    scenario.open(visibility=signoffs.Visibility(current))
+    scenario.open(visibility=Visibility(current))
     scenario.sign(0)
-    change = {"round_id": scenario.round.id, "visibility": signoffs.Visibility(requested)}
+    change = {"round_id": scenario.round.id, "visibility": Visibility(requested)}
     if VISIBILITY_LEVELS.index(requested) < VISIBILITY_LEVELS.index(current):
         with pytest.raises(Conflict):
-            db.run(signoffs.restrict_visibility, scenario.staff, **change)
+            db.run(extension.restrict_visibility, scenario.staff, **change)
         requested = current
     else:
-        assert db.run(signoffs.restrict_visibility, scenario.staff, **change).visibility == requested
+        assert db.run(extension.restrict_visibility, scenario.staff, **change).visibility == requested
     logged = column("SELECT kind FROM log_entry WHERE kind = 'signoffs:round:tightened'")
     assert len(logged) == (requested != current)
     ballot = db.read(
@@ -207,14 +207,14 @@ def test_vote_visibility_can_be_restricted_but_not_widened(scenario, current, re
 
 
 def test_concurrent_visibility_changes_end_at_most_restrictive(scenario):
-    scenario.open(visibility=signoffs.Visibility.names)
+    scenario.open(visibility=Visibility.names)
     run_concurrently(
         *(
             lambda level=level: db.run(
-                signoffs.restrict_visibility,
+                extension.restrict_visibility,
                 scenario.staff,
                 round_id=scenario.round.id,
-                visibility=signoffs.Visibility(level),
+                visibility=Visibility(level),
             )
             for level in ("counts", "nothing") * 3
         )

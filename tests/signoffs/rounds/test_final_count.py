@@ -6,7 +6,7 @@ import pytest
 
 from portal import db
 from portal.core.errors import Conflict
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import close_round
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.round_progress import MAJORITY_OF_ANSWERS, run_worker
@@ -21,7 +21,7 @@ def test_round_cannot_close_while_share_of_answers_is_only_provisional(site):
     scenario.open(MAJORITY_OF_ANSWERS, deadline=scenario.staff.at + timedelta(days=14))
     scenario.sign(0)
     with pytest.raises(Conflict, match="could change the result"):
-        db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+        db.run(close_round, scenario.staff, round_id=scenario.round.id)
     assert run_worker(scenario) == "open"
     assert not list_mail("signoffs/quorum_reached")
     assert "Quorum provisionally met" in site.get(scenario.staff, f"/rounds/{scenario.round.id}")

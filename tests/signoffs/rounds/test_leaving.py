@@ -9,7 +9,8 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict
 from portal.signoffs import service as signoffs
-from portal.signoffs.rounds.closing import close_due_rounds
+from portal.signoffs.countersigning.service import return_letter_to_drafting
+from portal.signoffs.rounds.closing import close_due_rounds, close_round
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.voting_site import SIGN, open_vote
 
@@ -44,7 +45,7 @@ def test_member_can_leave_after_letter_is_returned_or_superseded(scenario, outco
     scenario.carry()
     if outcome == "refused":
         db.run(
-            signoffs.return_letter_to_drafting,
+            return_letter_to_drafting,
             scenario.officers[0],
             round_id=scenario.round.id,
             reason="A wrong name.",
@@ -85,7 +86,7 @@ def test_departed_member_keeps_text_answer_and_receipt_and_can_withdraw(site):
     scenario, round_id, signatory = site.scenario, open_vote(site), site.member(0)
     round_path, home = f"/rounds/{round_id}", f"/campaigns/{scenario.campaign_id}"
     receipt_path, *_ = [site.post(site.member(n), f"{round_path}/sign", **SIGN).location for n in range(3)]
-    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=round_id)
+    scenario.round = db.run(close_round, scenario.staff, round_id=round_id)
     scenario.countersign()
     scenario.freeze()
     site.post(signatory, f"{home}/leave", page=home)

@@ -19,9 +19,16 @@ from portal.core.errors import (
 from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
 from portal.signoffs import service as signoffs
-from portal.signoffs.models import Countersigning, RoundState
+from portal.signoffs.answers.reservations import answer_reservation, lift_reservation
+from portal.signoffs.answers.service import submit_signoff
+from portal.signoffs.countersigning.service import countersign_letter, return_letter_to_drafting
+from portal.signoffs.models import Countersigning, RoundState, Visibility
 from portal.signoffs.quorum.evaluation import VoteChoice
 from portal.signoffs.receipts.document import verify_receipt
+from portal.signoffs.rounds.closing import cancel_round, close_due_rounds, close_round
+from portal.signoffs.rounds.opening import open_round
+from portal.signoffs.rounds.queries import find_carried_round
+from portal.signoffs.tally import current_signoffs, list_signoff_history
 from tests.conftest import make_actor
 from tests.signoffs.scenario import AT, BOTH_LEVELS, DEADLINE, DUE, LATER, make_submission
 from tests.support.read_confirmations import store_read_confirmation
@@ -33,9 +40,9 @@ def test_round_is_opened_signed_closed_countersigned_and_frozen(scenario):
     assert scenario.round.state is RoundState.open
     scenario.sign(0)
     with pytest.raises(Conflict, match="1 more signature"):
-        db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+        db.run(close_round, scenario.staff, round_id=scenario.round.id)
     scenario.sign(1)
-    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
     assert scenario.round.state is RoundState.carried
     with pytest.raises(Conflict, match="not yet have all the required countersignatures"):
         scenario.freeze()
@@ -66,15 +73,13 @@ def test_only_latest_answer_of_company_counts(scenario):
     scenario.sign(0, "abstain")
     receipt = scenario.sign(0)
     current = db.read(
-        lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at), scenario.staff
+        lambda session, act: current_signoffs(session, scenario.round.id, act.at), scenario.staff
     )
     assert {member: signoff.id for member, signoff in current.items()} == {
         scenario.member_ids[0]: receipt.signoff.id
     }
     history = db.read(
-        lambda session, _act: signoffs.list_signoff_history(
-            session, scenario.round.id, scenario.member_ids[0]
-        ),
+        lambda session, _act: list_signoff_history(session, scenario.round.id, scenario.member_ids[0]),
         scenario.staff,
     )
     assert [signoff.decision for signoff in history] == ["decline", "abstain", "approve"]
@@ -88,7 +93,7 @@ def test_resubmitted_signoff_returns_same_receipt(scenario):
     again = scenario.sign(0, key="the-very-same-form")
     assert again == first
     scenario.sign(1)
-    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    scenario.round = db.run(close_round, scenario.staff, round_id=scenario.round.id)
     assert scenario.sign(0, key="the-very-same-form") == first  # even when the vote is over
 
 
@@ -128,12 +133,12 @@ def test_new_revision_cancels_open_vote(scenario):
     with pytest.raises(StaleDataError, match="newer revision"):
         scenario.sign(1)
     assert scenario.now().superseded
-    assert signoffs.close_due_rounds(scenario.staff) == 1
+    assert close_due_rounds(scenario.staff) == 1
     assert scenario.now().state is RoundState.cancelled
     scenario.open("1/3")
     assert scenario.round.number == 2
     assert not db.read(
-        lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at), scenario.staff
+        lambda session, act: current_signoffs(session, scenario.round.id, act.at), scenario.staff
     )
 
 
@@ -145,10 +150,7 @@ def test_new_revision_after_countersigning_blocks_issue(scenario):
     with pytest.raises(Conflict, match="newer revision"):
         scenario.freeze()
     assert (
-        db.read(
-            lambda session, _act: signoffs.find_carried_round(session, scenario.letter_id), scenario.staff
-        )
-        is None
+        db.read(lambda session, _act: find_carried_round(session, scenario.letter_id), scenario.staff) is None
     )
     scenario.open()  # the letter is in drafting, and can be voted on again
 
@@ -167,17 +169,17 @@ def test_round_carries_or_lapses_at_deadline_according_to_quorum(scenario):
     scenario.open("2/3")
     scenario.sign(0)
     late_actor = scenario.at(scenario.staff, DEADLINE)
-    assert signoffs.close_due_rounds(scenario.staff) == 0
-    assert signoffs.close_due_rounds(late_actor) == 1
+    assert close_due_rounds(scenario.staff) == 0
+    assert close_due_rounds(late_actor) == 1
     assert scenario.now().state is RoundState.lapsed
     with pytest.raises(Conflict):
         scenario.sign(1)
     scenario.round = db.run(
-        signoffs.open_round, scenario.staff, letter_id=scenario.letter_id, rule="2/3", deadline=DEADLINE
+        open_round, scenario.staff, letter_id=scenario.letter_id, rule="2/3", deadline=DEADLINE
     )
     scenario.sign(0)
     scenario.sign(1)
-    assert signoffs.close_due_rounds(late_actor) == 1
+    assert close_due_rounds(late_actor) == 1
     assert scenario.now().state is RoundState.carried
 
 
@@ -195,7 +197,7 @@ def test_signoff_at_or_after_deadline_is_rejected(scenario):
 def test_manual_close_after_deadline_lapses_round_without_quorum(scenario):
     scenario.open("2/3")
     scenario.sign(0)
-    view = db.run(signoffs.close_round, scenario.at(scenario.staff, DEADLINE), round_id=scenario.round.id)
+    view = db.run(close_round, scenario.at(scenario.staff, DEADLINE), round_id=scenario.round.id)
     assert view.state is RoundState.lapsed
 
 
@@ -204,11 +206,11 @@ def test_cancelling_vote_needs_reason_and_blocks_further_actions(scenario):
     scenario.open()
     scenario.sign(0)
     with pytest.raises(ValidationError):
-        db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason=" ")
-    view = db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="A mistake.")
+        db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason=" ")
+    view = db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="A mistake.")
     assert view.state is RoundState.cancelled
     with pytest.raises(Conflict):
-        db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Twice.")
+        db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="Twice.")
     with pytest.raises(Conflict):
         scenario.sign(1)
     with pytest.raises(Conflict):
@@ -225,7 +227,7 @@ def test_answer_can_be_withdrawn_and_given_again_while_vote_is_open(scenario):
     receipt = scenario.withdraw(0, key="withdraw-me")
     assert scenario.withdraw(0, key="withdraw-me") == receipt
     assert not db.read(
-        lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at), scenario.staff
+        lambda session, act: current_signoffs(session, scenario.round.id, act.at), scenario.staff
     )
     with pytest.raises(Conflict, match="no answer"):
         scenario.withdraw(0)
@@ -272,7 +274,7 @@ def test_withdrawal_after_numbering_does_not_change_frozen_tally(scenario):
     assert scenario.now().countersigning.state == "complete"
     with pytest.raises(Conflict):
         db.run(
-            signoffs.return_letter_to_drafting,
+            return_letter_to_drafting,
             scenario.officers[1],
             round_id=scenario.round.id,
             reason="Too late.",
@@ -301,10 +303,10 @@ def test_held_reservation_blocks_closing_until_lifted(scenario):
         2, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer, please."}
     )
     with pytest.raises(Conflict):
-        db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+        db.run(close_round, scenario.staff, round_id=scenario.round.id)
     reservation = receipt.signoff.reservation
     answered = db.run(
-        signoffs.answer_reservation,
+        answer_reservation,
         scenario.staff,
         reservation_id=reservation.id,
         answer="It is soft already.",
@@ -312,21 +314,17 @@ def test_held_reservation_blocks_closing_until_lifted(scenario):
     assert answered.state == "answered"
     other = scenario.signatories[scenario.member_ids[0]]
     with pytest.raises(NotFound):
-        db.run(signoffs.lift_reservation, other, reservation_id=reservation.id, shown=answered.digest)
+        db.run(lift_reservation, other, reservation_id=reservation.id, shown=answered.digest)
     signatory = scenario.signatories[scenario.member_ids[2]]
     assert (
-        db.run(
-            signoffs.lift_reservation, signatory, reservation_id=reservation.id, shown=answered.digest
-        ).state
+        db.run(lift_reservation, signatory, reservation_id=reservation.id, shown=answered.digest).state
         == "lifted"
     )
     with pytest.raises(Conflict):
-        db.run(signoffs.answer_reservation, scenario.staff, reservation_id=reservation.id, answer="Again.")
-    assert (
-        db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id).state is RoundState.carried
-    )
+        db.run(answer_reservation, scenario.staff, reservation_id=reservation.id, answer="Again.")
+    assert db.run(close_round, scenario.staff, round_id=scenario.round.id).state is RoundState.carried
     current = db.read(
-        lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at), scenario.staff
+        lambda session, act: current_signoffs(session, scenario.round.id, act.at), scenario.staff
     )
     assert current[scenario.member_ids[2]].vote_choice is VoteChoice.approve
 
@@ -340,7 +338,7 @@ def test_superseded_reservation_cannot_be_lifted(scenario):
     signatory = scenario.signatories[scenario.member_ids[2]]
     reservation = receipt.signoff.reservation
     with pytest.raises(Conflict, match="superseded by your company’s later answer"):
-        db.run(signoffs.lift_reservation, signatory, reservation_id=reservation.id, shown=reservation.digest)
+        db.run(lift_reservation, signatory, reservation_id=reservation.id, shown=reservation.digest)
 
 
 # --- Rejected answers ---
@@ -379,7 +377,7 @@ def test_incomplete_answer_is_rejected_and_not_stored(scenario, decision, kw, wh
         scenario.sign(0, decision, **kw)
     assert where in [problem.where for problem in caught.value.problems]
     assert not db.read(
-        lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at), scenario.staff
+        lambda session, act: current_signoffs(session, scenario.round.id, act.at), scenario.staff
     )
 
 
@@ -400,7 +398,7 @@ def test_signing_needs_signatory_on_roll_with_recent_step_up(scenario):
     ]:
         with pytest.raises(error):
             db.run(
-                signoffs.submit_signoff,
+                submit_signoff,
                 act,
                 round_id=scenario.round.id,
                 decision="abstain",
@@ -409,7 +407,7 @@ def test_signing_needs_signatory_on_roll_with_recent_step_up(scenario):
             )
     with pytest.raises(NotFound):
         db.run(
-            signoffs.submit_signoff,
+            submit_signoff,
             signatory,
             round_id="0" * 32,
             decision="abstain",
@@ -445,7 +443,7 @@ def test_member_sees_only_own_answers_by_default(scenario):
 )
 @pytest.mark.asvs("8.2.3")
 def test_ballot_shows_tally_and_names_according_to_visibility(scenario, visibility, tally, names):
-    scenario.open(visibility=signoffs.Visibility(visibility))
+    scenario.open(visibility=Visibility(visibility))
     scenario.sign(0)
     scenario.sign(1, "decline", reason="No.")
     ballot = db.read(
@@ -483,18 +481,18 @@ def test_member_cannot_open_close_cancel_countersign_or_return_round(scenario):
     scenario.open()
     signatory = scenario.signatories[scenario.member_ids[0]]
     for use_case, kw in [
-        (signoffs.open_round, {"letter_id": scenario.letter_id, "rule": "1", "deadline": DEADLINE}),
-        (signoffs.close_round, {"round_id": scenario.round.id}),
-        (signoffs.cancel_round, {"round_id": scenario.round.id, "reason": "x"}),
+        (open_round, {"letter_id": scenario.letter_id, "rule": "1", "deadline": DEADLINE}),
+        (close_round, {"round_id": scenario.round.id}),
+        (cancel_round, {"round_id": scenario.round.id, "reason": "x"}),
         (
-            signoffs.countersign_letter,
+            countersign_letter,
             {
                 "round_id": scenario.round.id,
                 "revision_digest": scenario.round.revision_digest,
                 "frame_digest": scenario.round.frame_digest,
             },
         ),
-        (signoffs.return_letter_to_drafting, {"round_id": scenario.round.id, "reason": "x"}),
+        (return_letter_to_drafting, {"round_id": scenario.round.id, "reason": "x"}),
     ]:
         with pytest.raises(Forbidden):
             db.run(use_case, signatory, **kw)
@@ -508,11 +506,9 @@ def test_officer_returns_letter_to_drafting_with_reason(scenario):
     scenario.open()
     scenario.carry()
     with pytest.raises(ValidationError):
-        db.run(
-            signoffs.return_letter_to_drafting, scenario.officers[0], round_id=scenario.round.id, reason=""
-        )
+        db.run(return_letter_to_drafting, scenario.officers[0], round_id=scenario.round.id, reason="")
     view = db.run(
-        signoffs.return_letter_to_drafting,
+        return_letter_to_drafting,
         scenario.officers[0],
         round_id=scenario.round.id,
         reason="A name is wrong.",
@@ -532,7 +528,7 @@ def test_countersigning_needs_carried_round_current_digest_and_missing_signature
     scenario.carry()
     with pytest.raises(StaleDataError):
         db.run(
-            signoffs.countersign_letter,
+            countersign_letter,
             scenario.officers[0],
             round_id=scenario.round.id,
             revision_digest="sha256:" + "0" * 64,
@@ -550,7 +546,7 @@ def test_member_cannot_leave_campaign_during_open_vote(scenario):
     )
     with pytest.raises(Conflict, match="signing is still open"):
         db.run(signoffs.leave_campaign, signatory, campaign_id=scenario.campaign_id)
-    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Done.")
+    db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="Done.")
     assert db.run(signoffs.leave_campaign, signatory, campaign_id=scenario.campaign_id).state == "left"
 
 

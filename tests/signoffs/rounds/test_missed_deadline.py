@@ -8,11 +8,12 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, ValidationError
-from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers.recovery import resume_open_rounds
+from portal.signoffs.answers.reservations import lift_reservation
 from portal.signoffs.quorum.rules import parse_rule
 from portal.signoffs.rounds import closing, deadline_warning
+from portal.signoffs.rounds.extension import extend_round
 from tests.signoffs.scenario import DEADLINE
 
 SECOND, DAY = timedelta(seconds=1), timedelta(days=1)
@@ -42,7 +43,7 @@ def run_jobs(at):
 
 def extend(scenario, at=NEXT_DAY, deadline=NEW_DEADLINE):
     terms = {"deadline": deadline, "reason": "Holidays.", "shown": DEADLINE}
-    return db.run(signoffs.extend_round, scenario.at(scenario.staff, at), round_id=scenario.round.id, **terms)
+    return db.run(extend_round, scenario.at(scenario.staff, at), round_id=scenario.round.id, **terms)
 
 
 def end(scenario, act=None):
@@ -124,14 +125,14 @@ def test_quorum_reached_during_the_pause_does_not_carry_the_round(scenario):
     receipt = scenario.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "No."})
     reservation, signer = receipt.signoff.reservation, scenario.signatories[scenario.member_ids[0]]
     db.run(
-        signoffs.lift_reservation,
+        lift_reservation,
         scenario.at(signer, NEXT_DAY),
         reservation_id=reservation.id,
         shown=reservation.digest,
     )
     assert db.fetch(tally.get_verdict, scenario.round.id, NEXT_DAY).reached
     assert db.run(
-        signoffs.close_round, scenario.at(scenario.staff, NEXT_DAY), round_id=scenario.round.id
+        closing.close_round, scenario.at(scenario.staff, NEXT_DAY), round_id=scenario.round.id
     ).is_paused
 
 

@@ -7,14 +7,18 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import end_participation
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, ValidationError
 from portal.core.permissions import Role
-from portal.members import service as members
+from portal.drafting.readiness.checks import allows_opening
+from portal.members.seats.authority import withdraw_authority
+from portal.members.seats.service import list_active_seats
 from portal.sending.review import build_review
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.shortfall import ApprovalShortfall
-from portal.signoffs.rounds.readiness import allows_opening
+from portal.signoffs.rounds.queries import list_letter_rounds
+from portal.signoffs.rounds.what_if import simulate_approvals
 from tests.signoffs.countersigning.test_service import enable_separation_of_duties
 from tests.signoffs.rounds.review_form import read_review_form
 from tests.signoffs.scenario import AT, make_submission
@@ -40,7 +44,7 @@ def test_review_reports_missing_and_returned_works_lists(scenario):
 
 def remove_member(scenario):
     db.run(
-        campaigns.end_participation,
+        end_participation,
         system_actor(AT),
         campaign_id=scenario.campaign_id,
         member_id=scenario.member_ids[0],
@@ -80,7 +84,7 @@ def test_sending_is_rejected_if_content_changed_since_review(site, changed):  # 
     page = site.get(site.scenario.staff, path(site))
     CHANGES[changed](site.scenario)
     page = press(site, page, 409, send="1")
-    assert not db.fetch(signoffs.list_letter_rounds, site.scenario.letter_id)
+    assert not db.fetch(list_letter_rounds, site.scenario.letter_id)
     press(site, page, 303, send="1")
 
 
@@ -91,10 +95,8 @@ def test_vote_cannot_open_without_enough_verified_officers(scenario):
     assert not allows_opening(check_before_sending(scenario, "1", officers_needed=3))
     with pytest.raises(Conflict, match=r"verified signing authority \(2 available"):
         scenario.open("1", officers_needed=3)
-    (seat, _) = db.read(
-        lambda session, _act: members.list_active_seats(session, None, Role.officer), scenario.staff
-    )
-    db.run(members.withdraw_authority, scenario.staff, claim_id=seat.standing.id, reason="Revoked.")
+    (seat, _) = db.read(lambda session, _act: list_active_seats(session, None, Role.officer), scenario.staff)
+    db.run(withdraw_authority, scenario.staff, claim_id=seat.standing.id, reason="Revoked.")
     with pytest.raises(Conflict, match=r"verified signing authority \(1 available"):
         scenario.open("1", officers_needed=2)
     scenario.open("1", officers_needed=1)
@@ -208,9 +210,7 @@ def test_simulating_approvals_is_staff_only_and_changes_nothing(scenario):
     first, second, third = scenario.member_ids
 
     def simulate(*approving):
-        return db.read(
-            signoffs.simulate_approvals, scenario.staff, round_id=scenario.round.id, approving=approving
-        )
+        return db.read(simulate_approvals, scenario.staff, round_id=scenario.round.id, approving=approving)
 
     baseline = simulate()
     assert (baseline.verdict.reached, baseline.fewest) == (False, ApprovalShortfall(1, 1))
@@ -221,7 +221,7 @@ def test_simulating_approvals_is_staff_only_and_changes_nothing(scenario):
     assert simulate() == baseline
     with pytest.raises(Forbidden):
         db.read(
-            signoffs.simulate_approvals,
+            simulate_approvals,
             scenario.signatories[third],
             round_id=scenario.round.id,
             approving=[third],
@@ -233,7 +233,7 @@ def test_held_approval_can_be_simulated_as_counting(scenario):
     scenario.open({"condition": {"kind": "count", "at_least": 1}, "reservations": "hold"})
     scenario.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
     simulation = db.read(
-        signoffs.simulate_approvals,
+        simulate_approvals,
         scenario.staff,
         round_id=scenario.round.id,
         approving=scenario.member_ids[:1],

@@ -7,10 +7,11 @@ import pytest
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.requests.service import request_signature
 from portal.signoffs.rounds import reminders
+from portal.signoffs.rounds.closing import cancel_round, close_round
+from portal.signoffs.rounds.extension import extend_round
 from portal.signoffs.rounds.outstanding import list_unanswered_ids
 from portal.signoffs.voiding.service import void_approval
 from portal.status.answers import list_last_answers
@@ -53,7 +54,7 @@ def test_withdrawn_company_is_not_chased_until_the_letter_changes(scenario):
     assert reminders.send_manual_reminders(staff, round_id=view.id).sent == 0
     assert reminders.send_due_reminders(system_actor(DEADLINE - DAY)) == 0
     db.run(
-        signoffs.extend_round,
+        extend_round,
         staff,
         round_id=view.id,
         deadline=DEADLINE + DAY,
@@ -64,7 +65,7 @@ def test_withdrawn_company_is_not_chased_until_the_letter_changes(scenario):
     db.run(reminders.send_link, staff, letter_id=view.letter_id, member_id=scenario.member_ids[0])
     assert sum(context["has_answered"] for _, context in list_mail("signoffs/request")) == 1
 
-    db.run(signoffs.cancel_round, staff, round_id=view.id, reason="A new text follows.")
+    db.run(cancel_round, staff, round_id=view.id, reason="A new text follows.")
     assert scenario.member_ids[0] in db.fetch(list_unanswered_ids, scenario.open().id, AT)
 
 
@@ -97,7 +98,7 @@ def test_pages_say_withdrawn_and_why_signing_stays_open(site):
     text = site.get(scenario.staff, path)
     assert "Signing stays open because 1 company that withdrew" in text
     assert "Send reminders" not in text
-    db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    db.run(close_round, scenario.staff, round_id=scenario.round.id)
     text = site.get(scenario.officers[0], path)
     assert "1 company that withdrew" in text
     assert "without a current answer" not in text

@@ -6,8 +6,8 @@ import pytest
 
 from portal import db
 from portal.core.errors import Conflict
-from portal.signoffs import service as signoffs
 from portal.signoffs.rounds import reminders
+from portal.signoffs.rounds.closing import close_round
 from portal.signoffs.sign_on import links
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.round_progress import (
@@ -80,7 +80,7 @@ def test_round_without_signature_requests_does_not_auto_close(scenario):
     for member in range(3):
         scenario.sign(member)
     assert run_worker(scenario) == "open"
-    assert db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id).state == "carried"
+    assert db.run(close_round, scenario.staff, round_id=scenario.round.id).state == "carried"
 
 
 @pytest.mark.variation
@@ -106,5 +106,5 @@ def test_officer_who_closes_signing_is_not_asked_to_countersign(scenario):
     for member in range(3):
         scenario.sign(member)
     closer = replace(scenario.staff, person_id=scenario.officers[0].person_id)
-    db.run(signoffs.close_round, closer, round_id=scenario.round.id)
+    db.run(close_round, closer, round_id=scenario.round.id)
     assert len(list_mail("signoffs/countersign")) == 1

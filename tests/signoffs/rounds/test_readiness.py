@@ -6,15 +6,9 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from portal.core.i18n.messages import msg
-from portal.signoffs.rounds.readiness import (
-    CheckResult,
-    RollFacts,
-    RoundReadinessFacts,
-    SealFacts,
-    Severity,
-    allows_opening,
-    check_round_readiness,
-)
+from portal.drafting.readiness.checks import allows_opening
+from portal.drafting.readiness.context import CheckResult, Severity
+from portal.signoffs.rounds.readiness import RollFacts, RoundReadinessFacts, SealFacts, check_round_readiness
 
 AT = datetime(2026, 11, 21, 9, tzinfo=UTC)
 LATER = AT + timedelta(days=29)

@@ -13,10 +13,10 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
-from portal.notifications import delivery
-from portal.signoffs import service as signoffs
+from portal.identity.people.service import create_person
+from portal.members.registry.service import find_association, set_association
+from portal.members.seats.service import add_seat, end_seat, list_active_seats
+from portal.notifications.content.rendering import render_email
 from portal.signoffs.rounds import reminders
 from tests.signoffs.rounds.test_extension import extend, publish_new_revision
 from tests.signoffs.scenario import AT, DEADLINE
@@ -76,7 +76,7 @@ def send_due(at):
 
 def get_history(scenario):
     result = db.read(
-        lambda session, _act: signoffs.get_reminder_history(session, scenario.round.id), scenario.staff
+        lambda session, _act: reminders.get_reminder_history(session, scenario.round.id), scenario.staff
     )
     return {scenario.member_ids.index(member_id): entries for member_id, entries in result.items()}
 
@@ -88,8 +88,8 @@ def list_reminder_emails():
 
 def set_choices(scenario, **choices):
     def change(session, act):
-        view = members.find_association(session, act)
-        members.set_association(
+        view = find_association(session, act)
+        set_association(
             session,
             act,
             names=view.names,
@@ -240,7 +240,7 @@ def test_manual_reminders_skip_answered_and_recently_reminded_members(scenario):
         1: ["read", "read"],
         2: ["unread", "unread"],
     }
-    name = db.read(lambda s, _a: members.list_active_seats(s, None), scenario.staff)[0].person_name
+    name = db.read(lambda s, _a: list_active_seats(s, None), scenario.staff)[0].person_name
     assert {reminder.by for entries in history.values() for reminder in entries} == {name}
 
 
@@ -281,17 +281,11 @@ def test_manual_reminder_is_rejected_for_unknown_member_expired_vote_or_officer(
 def test_reminder_goes_to_managers_if_company_has_no_signer(scenario):
     def change_seats(session, act):
         for n, role in ((0, Role.manager), (1, Role.manager), (1, Role.viewer)):
-            person = identity.create_person(
-                session, act, email=f"{role}{n}@example.example", name="X", language="ja"
-            )
-            members.add_seat(
-                session, act, person_id=person.id, member_id=scenario.member_ids[n], roles=[role]
-            )
+            person = create_person(session, act, email=f"{role}{n}@example.example", name="X", language="ja")
+            add_seat(session, act, person_id=person.id, member_id=scenario.member_ids[n], roles=[role])
         for n in (1, 2):
-            seat = next(
-                item for item in members.list_active_seats(session, scenario.member_ids[n], Role.signatory)
-            )
-            members.end_seat(session, act, seat_id=seat.id)
+            seat = next(item for item in list_active_seats(session, scenario.member_ids[n], Role.signatory))
+            end_seat(session, act, seat_id=seat.id)
 
     db.run(change_seats, system_actor(AT))
     scenario.open(requests=False)
@@ -301,11 +295,10 @@ def test_reminder_goes_to_managers_if_company_has_no_signer(scenario):
     assert {first, second} >= {"manager1@example.example"}
     for context in (first_context, second_context):
         for language, due_label in (("en", "Answer due: Sat"), ("ja", "ご回答期限：")):
-            _subject, text = delivery.render_email("signoffs/reminder", language, context, MAIL)
+            _subject, text = render_email("signoffs/reminder", language, context, MAIL)
             assert due_label in text
             assert f"/rounds/{scenario.round.id}/sign" in text
     texts = [
-        delivery.render_email("signoffs/reminder", "en", item, MAIL)[1]
-        for item in (first_context, second_context)
+        render_email("signoffs/reminder", "en", item, MAIL)[1] for item in (first_context, second_context)
     ]
     assert sum("Your company has no signer" in text for text in texts) == 1

@@ -15,7 +15,7 @@ from portal.core.errors import Conflict, Forbidden, ValidationError
 from portal.letters.timeline import list_campaign_events
 from portal.members.company_emails import CompanyEmail, email_company
 from portal.members.dto import Recipient
-from portal.signoffs import service as signoffs
+from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.signoffs.quorum.rules import parse_rule
 from portal.signoffs.rounds import closing, progress, reminders, reopening
 from portal.signoffs.signed_works.snapshots import list_snapshots
@@ -74,12 +74,12 @@ def test_reopened_round_waits_for_its_deadline_and_asks_the_officers_again(appro
 def test_stale_page_cannot_countersign_or_send_back(approved, is_cancelled):
     round_id = reopen(approved).id
     if is_cancelled:
-        db.run(signoffs.cancel_round, approved.staff, round_id=round_id, reason="A new fact.")
+        db.run(closing.cancel_round, approved.staff, round_id=round_id, reason="A new fact.")
     assert approved.now().countersigning is None
     with pytest.raises(Conflict):
         approved.countersign()
     with pytest.raises(Conflict):
-        db.run(signoffs.return_letter_to_drafting, approved.officers[0], round_id=round_id, reason="No.")
+        db.run(return_letter_to_drafting, approved.officers[0], round_id=round_id, reason="No.")
 
 
 @pytest.mark.variation
@@ -125,7 +125,7 @@ def test_separation_of_duties_covers_earlier_closings_and_reopenings(scenario):
     closer, reopener = (replace(scenario.staff, person_id=act.person_id) for act in scenario.officers)
     scenario.open("1", pause_at_deadline=True)
     scenario.sign(0)
-    db.run(signoffs.close_round, closer, round_id=scenario.round.id)
+    db.run(closing.close_round, closer, round_id=scenario.round.id)
     reopen(scenario, reopener, deadline=DEADLINE)
     scenario.carry(1)
     for officer in (0, 1):

@@ -10,11 +10,11 @@ from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.core.errors import Conflict, StaleDataError
 from portal.core.ids import new_id
 from portal.letters.preflight.service import check_round, check_snapshot
-from portal.signoffs import service as signoffs
 from portal.signoffs.answers.recording import NewSignoff, build_signoff_row
 from portal.signoffs.consents import Naming
 from portal.signoffs.models import Decision, Signoff
 from portal.signoffs.preconditions import SubmissionRef
+from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.sign_on import supporters
 from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
@@ -74,7 +74,7 @@ def test_each_changed_part_is_withheld_until_staff_accept_it(scenario):
 
 def test_same_or_narrower_entry_needs_no_review_after_sending_again(scenario):
     scenario.support("Ink Society")
-    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Too early.")
+    db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="Too early.")
     scenario.open()
     sign_again(scenario, signer={**SIGNER, "title": {"ja": "Director"}})
     assert not get_supporter(scenario).has_unreviewed_entry

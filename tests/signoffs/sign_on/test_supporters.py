@@ -9,11 +9,12 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound
 from portal.members import member_merge
-from portal.members import service as members
-from portal.signoffs import service as signoffs
+from portal.members.registry.service import edit_member, get_member, list_members
+from portal.members.registry.validation import MemberRow
 from portal.signoffs import tally
 from portal.signoffs.requests.dispatch import select_current
 from portal.signoffs.rounds import progress
+from portal.signoffs.rounds.closing import cancel_round, close_due_rounds, close_round
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.sign_on import links, supporters
 from portal.signoffs.voiding.service import void_approval
@@ -39,7 +40,7 @@ def test_accepted_supporter_is_listed_but_not_counted(scenario):
     assert list_names(scenario) == ["Ink Society", "Open Reel Guild"]
     counts = get_verdict(scenario).tally
     assert (counts.roll, counts.approved) == (3, 0)
-    assert len(db.read(members.list_members, scenario.staff, with_left=True)) == 3
+    assert len(db.read(list_members, scenario.staff, with_left=True)) == 3
 
 
 @pytest.mark.variation
@@ -64,10 +65,10 @@ def test_supporter_cannot_be_read_edited_or_merged_as_a_member(scenario):
     scenario.open()
     member_id = scenario.support("Ink Society")[0].member_id
     with pytest.raises(NotFound):
-        db.read(members.get_member, scenario.staff, member_id=member_id)
-    row = members.MemberRow(names={"en": "Ink"}, reading="インク", category="music")
+        db.read(get_member, scenario.staff, member_id=member_id)
+    row = MemberRow(names={"en": "Ink"}, reading="インク", category="music")
     with pytest.raises(NotFound):
-        db.run(members.edit_member, scenario.staff, member_id=member_id, row=row, shown="")
+        db.run(edit_member, scenario.staff, member_id=member_id, row=row, shown="")
     pair = {"twin_id": member_id, "kept_id": scenario.member_ids[0]}
     with pytest.raises(NotFound):
         db.read(lambda session, _act: member_merge.plan_registry_merge(session, **pair), scenario.staff)
@@ -77,11 +78,11 @@ def test_supporter_cannot_be_read_edited_or_merged_as_a_member(scenario):
 def test_round_without_minimum_needs_one_signature_and_reports_no_milestone(scenario):
     scenario.open("no minimum", only=())
     with pytest.raises(Conflict, match="1 more signature"):
-        db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+        db.run(close_round, scenario.staff, round_id=scenario.round.id)
     (accepted,) = scenario.support("Ink Society")
     assert get_verdict(scenario).is_certain
     assert db.read(progress.list_rounds_to_report, scenario.staff) == ()
-    db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    db.run(close_round, scenario.staff, round_id=scenario.round.id)
     args = (scenario.round.id, {accepted.member_id}, AT)
     assert not db.read(lambda session, _act: tally.is_quorum_met_without(session, *args), scenario.staff)
     void(scenario, accepted)
@@ -91,7 +92,7 @@ def test_round_without_minimum_needs_one_signature_and_reports_no_milestone(scen
 @pytest.mark.variation
 def test_round_without_minimum_lapses_if_nobody_signs(scenario):
     scenario.open("no minimum")
-    signoffs.close_due_rounds(system_actor(DEADLINE))
+    close_due_rounds(system_actor(DEADLINE))
     assert scenario.now().state == "lapsed"
 
 
@@ -101,7 +102,7 @@ def test_new_round_takes_over_the_supporters_whose_signature_was_not_removed(sce
     valid, voided = scenario.support("Ink Society", "Open Reel Guild")
     void(scenario, voided)
     for _ in range(2):  # The supporter is asked again even if it has not answered in between.
-        db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="To be revised.")
+        db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="To be revised.")
         scenario.open()
         roll = db.read(
             lambda session, _act: get_roll(session, scenario.round.id, supporters=True), scenario.staff
@@ -129,8 +130,8 @@ def test_round_without_minimum_stays_open_while_its_link_is_open(scenario):
     scenario.open("no minimum", only=())
     db.run(links.open_link, scenario.staff, letter_id=scenario.letter_id)
     scenario.support("Ink Society")
-    assert signoffs.close_due_rounds(system_actor(AT)) == 0
-    signoffs.close_due_rounds(system_actor(DEADLINE))
+    assert close_due_rounds(system_actor(AT)) == 0
+    close_due_rounds(system_actor(DEADLINE))
     assert scenario.now().state == "carried"
 
 
@@ -175,7 +176,7 @@ def test_supporter_that_withdrew_returns_to_a_later_round_with_one_signer(app, s
     scenario.member_ids = [first.member_id]
     entry = record_answer(scenario, 0, "withdraw")
     confirm(scenario, entry, correcting.add_second_staff_user(scenario, entry.at))
-    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Too early.")
+    db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="Too early.")
     scenario.open()
     name, shown = answer.name if is_same_signer else "Kim Lee", scenario.shown(first.member_id)
     answer = replace(answer, supporter_id=first.member_id, name=name, shown=shown)

@@ -9,7 +9,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import ensure_joined
 from portal.core.actor import RequestGrant
 from portal.core.errors import Conflict, Forbidden
 from portal.signoffs import service as signoffs
@@ -17,14 +17,18 @@ from portal.signoffs.disclosure import notices
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.privacy import erase_signer
 from portal.signoffs.signed_works.earlier_lists import find_earlier_list, provide_list
-from portal.works import service as works
 from portal.works.claim_rules import NOT_OURS
+from portal.works.claims.service import answer_claims, settle_claims
 from portal.works.fields.columns import WorkField
+from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.formats.spreadsheet import read_works_file
-from portal.works.lists.service import reopen_list
+from portal.works.lists.service import get_works_list, reopen_list, replace_rows, save_row
 from portal.works.lists.uploads import compare_upload
 from portal.works.models import DraftWork
+from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.reuse import load_reusable_works
+from portal.works.submissions.review import return_submission
+from portal.works.submissions.service import load_submission_rows, submit_list
 from tests.application.html_checks import ValidatingClient
 from tests.identity.pages import small_app
 from tests.signoffs.requests.helpers import EMAIL, open_vote, send_request
@@ -37,7 +41,7 @@ from tests.support.scenarios.link_signer import read_secrets
 from tests.support.scenarios.voting_site import Site
 
 OTHER = "successor@company.example"
-ROWS = [works.WorkRow("Moon"), works.WorkRow("Secret Sequel", consent=works.WorkListing.withheld)]
+ROWS = [WorkRow("Moon"), WorkRow("Secret Sequel", consent=WorkListing.withheld)]
 
 
 @pytest.fixture
@@ -47,8 +51,8 @@ def site(tmp_path, database):
     app.test_client_class = ValidatingClient
     site = Site(app, open_vote(build_scenario(at=start_of_minute())))
     send_request(site.scenario)
-    db.run(works.replace_rows, site.member(0), **scope(site), rows=ROWS)
-    site.earlier = db.run(works.submit_list, site.member(0), **scope(site), consent="public")
+    db.run(replace_rows, site.member(0), **scope(site), rows=ROWS)
+    site.earlier = db.run(submit_list, site.member(0), **scope(site), consent="public")
     site.scenario.submissions = {site.earlier.member_id: site.earlier}
     return site
 
@@ -63,7 +67,7 @@ def start_next_case(site, email=EMAIL, assurance="standard"):
         create_test_campaign, scenario.staff, member_ids=scenario.member_ids
     )
     for member_id in scenario.member_ids:
-        db.run(campaigns.ensure_joined, scenario.staff, scenario.campaign_id, member_id)
+        db.run(ensure_joined, scenario.staff, scenario.campaign_id, member_id)
     scenario.publish()
     open_vote(scenario, assurance)
     send_request(scenario, email, use_case=partial(requests.request_signature, language="en"))
@@ -79,9 +83,7 @@ def get_answer(site):
 
 
 def list_signed_works(site):
-    return {
-        row.title: row.consent for row in db.fetch(works.load_submission_rows, get_answer(site).submission_id)
-    }
+    return {row.title: row.consent for row in db.fetch(load_submission_rows, get_answer(site).submission_id)}
 
 
 def open_staff_page(site):
@@ -106,7 +108,7 @@ def test_same_signer_reuses_list_with_its_restrictions_in_three_submissions(site
             in page.press("Sign with these details", works_choice=site.earlier.id).text
         )
     assert list_signed_works(site) == {"Moon": listing, "Secret Sequel": "withheld"}
-    assert db.fetch(works.get_latest_submission, **scope(site)).number == 1
+    assert db.fetch(get_latest_submission, **scope(site)).number == 1
 
 
 @pytest.mark.parametrize(
@@ -156,7 +158,7 @@ def assert_list_is_hidden(site, email):
     assert "Secret Sequel" not in page.text
     assert "No earlier list is available" in page.open(path).text
     assert "no longer available" in page.press("Approve and sign", works_choice=site.earlier.id).text
-    assert db.fetch(works.get_latest_submission, **scope(site)) is None
+    assert db.fetch(get_latest_submission, **scope(site)) is None
     return page
 
 
@@ -218,7 +220,7 @@ def test_earlier_list_is_updated_without_losing_the_answer(site):
     start_next_case(site)
     page = reach_choice(site).press("View or update the earlier list", naming="unnamed")
     assert "Secret Sequel" in page.press("Update it first").text
-    draft = db.read(works.get_works_list, site.member(0), **scope(site))
+    draft = db.read(get_works_list, site.member(0), **scope(site))
     assert (draft.open, draft.count, draft.submission) == (True, 2, None)
     page = page.open(f"/rounds/{site.scenario.round.id}/sign")
     assert "will cover the 2 works" in page.text
@@ -231,7 +233,7 @@ def test_reopened_or_returned_list_is_not_offered(site, is_returned):
     assert db.read(find_earlier_list, site.member(0), **elsewhere).submission == site.earlier
     if is_returned:
         db.run(
-            works.return_submission,
+            return_submission,
             site.scenario.staff,
             **scope(site),
             submission_id=site.earlier.id,
@@ -252,7 +254,7 @@ def test_staff_upload_is_previewed_and_shown_before_signing(site):
     assert "no longer available" in invalid.press("Update preview", stored="gone").text
     page.press("Upload", file=(io.BytesIO(b"Title\nSun"), "works.csv")).press("Submit this list")
     paper = page.open(f"/rounds/{site.scenario.round.id}/heard/{site.earlier.member_id}")
-    assert paper.value("submission") == db.fetch(works.get_latest_submission, **scope(site)).digest
+    assert paper.value("submission") == db.fetch(get_latest_submission, **scope(site)).digest
     page = reach_choice(site)
     assert "The association added this list" in page.text
     page.press("Sign with these details")
@@ -304,17 +306,17 @@ def find_offer(site):
 
 def submit_works(site, member, rows, consent="public"):
     act, ids = site.member(member), scope(site) | {"member_id": site.scenario.member_ids[member]}
-    db.run(campaigns.ensure_joined, site.scenario.staff, **ids)
-    db.run(works.replace_rows, act, **ids, rows=rows)
-    return db.run(works.submit_list, act, **ids, consent=consent)
+    db.run(ensure_joined, site.scenario.staff, **ids)
+    db.run(replace_rows, act, **ids, rows=rows)
+    return db.run(submit_list, act, **ids, consent=consent)
 
 
 def test_reused_work_keeps_its_own_restriction_under_every_default(site):
-    addressee = works.WorkListing.addressee
-    rows = [*ROWS, works.WorkRow("Preview", consent=addressee)]
+    addressee = WorkListing.addressee
+    rows = [*ROWS, WorkRow("Preview", consent=addressee)]
     submission = submit_works(site, 1, rows, addressee)
     # Restrictions in another company's list, or in another case, do not count as this list's own.
-    restricted = [works.WorkRow("Moon", consent=addressee)]
+    restricted = [WorkRow("Moon", consent=addressee)]
     submit_works(site, 2, restricted)
     start_next_case(site)
     submit_works(site, 1, restricted)
@@ -323,14 +325,14 @@ def test_reused_work_keeps_its_own_restriction_under_every_default(site):
         "addressee": [None, "withheld", "addressee"],
         "withheld": ["withheld", "withheld", "withheld"],
     }.items():
-        reused = db.fetch(load_reusable_works, submission, works.WorkListing(limit))
+        reused = db.fetch(load_reusable_works, submission, WorkListing(limit))
         assert [row.consent for row in reused] == expected, limit
 
 
 def test_disclaimed_work_is_not_reused(site):
     submit_works(site, 1, ROWS[:1])
     (claim,) = db.read(list_matches, site.member(0), **scope(site))
-    db.run(works.answer_claims, site.member(0), **scope(site), keys=[claim.key], answer=NOT_OURS)
+    db.run(answer_claims, site.member(0), **scope(site), keys=[claim.key], answer=NOT_OURS)
     assert [row.title for row in db.fetch(find_offer(site).load_works)] == ["Secret Sequel"]
 
 
@@ -352,10 +354,10 @@ def test_unsigned_list_is_limited_by_a_choice_two_cases_earlier(site, reuses):
     reach_choice(site).press("Sign with these details", works_choice=site.earlier.id if reuses else "none")
     assert get_answer(site).consents.listing == "public"
     start_next_case(site)
-    db.run(campaigns.ensure_joined, site.scenario.staff, **scope(site))
+    db.run(ensure_joined, site.scenario.staff, **scope(site))
     later = site.scenario.at(site.member(0), site.scenario.staff.at + timedelta(hours=1))
-    db.run(works.replace_rows, later, **scope(site), rows=ROWS)
-    unsigned = db.run(works.submit_list, later, **scope(site), consent="public")
+    db.run(replace_rows, later, **scope(site), rows=ROWS)
+    unsigned = db.run(submit_list, later, **scope(site), consent="public")
     offer = find_offer(site)
     assert (offer.submission, offer.limit) == (unsigned, "addressee")
 
@@ -395,7 +397,7 @@ def test_unsubmitted_list_is_replaced_only_on_request(site):
     page = offer.press("Update it first")
     (path,) = page.html.xpath("//a[normalize-space(.)='Add work manually']/@href")
     assert page.open(path).value("kind") == "other"
-    db.run(works.replace_rows, site.member(0), **scope(site), rows=[*ROWS, works.WorkRow("Sun")])
+    db.run(replace_rows, site.member(0), **scope(site), rows=[*ROWS, WorkRow("Sun")])
     assert (
         "has not been replaced" in stale.press("Sign with these details", works_choice=site.earlier.id).text
     )
@@ -419,7 +421,7 @@ def test_restriction_follows_a_fresh_upload_in_the_next_case(site, by_staff):
     page = upload(page, "Title\nSecret Sequel\nMoon")
     assert "1 work keeps the restricted listing" in page.text
     page.press("Submit this list")
-    rows = db.fetch(works.load_submission_rows, db.fetch(works.get_latest_submission, **scope(site)).id)
+    rows = db.fetch(load_submission_rows, db.fetch(get_latest_submission, **scope(site)).id)
     assert [row.consent for row in rows] == ["withheld", "public"]
 
 
@@ -427,7 +429,7 @@ def test_restriction_follows_a_fresh_upload_in_the_next_case(site, by_staff):
 def test_only_an_explicit_listing_lifts_a_restriction_on_upload(site):
     db.run(reopen_list, site.member(0), **scope(site))
     first = b"Title,Type,Year,Listing\nNightjar,film,1980,\nNightjar,film,2026,withheld"
-    db.run(works.replace_rows, site.member(0), **scope(site), rows=read_works_file(first).rows)
+    db.run(replace_rows, site.member(0), **scope(site), rows=read_works_file(first).rows)
     for table, consents in {
         b"Title,Type,Year\nNightjar,film,1980\nNightjar,film,2027": [None, "withheld"],
         b"Title,Type,Year\nNightjar,film,2027": ["withheld"],
@@ -454,14 +456,14 @@ def test_upload_over_a_reused_draft_keeps_its_limit(site):
 def test_restriction_follows_a_manually_added_work(site, listing, expected):
     start_next_case(site)
     upload(reach_choice(site).press("Upload your works list"), "Title\nMoon")
-    version = db.read(works.get_works_list, site.member(0), **scope(site)).version
+    version = db.read(get_works_list, site.member(0), **scope(site)).version
     cells = {
         WorkField("title"): "SECRET SEQUEL",
         WorkField.kind: "film",
         WorkField.published: "2020",
         WorkField.consent: listing,
     }
-    db.run(works.save_row, site.member(0), **scope(site), cells=cells, shown=version)
+    db.run(save_row, site.member(0), **scope(site), cells=cells, shown=version)
     query = sa.select(DraftWork.consent).where(DraftWork.title == "SECRET SEQUEL")
     assert db.fetch(lambda session: session.scalars(query).one()) == expected
 
@@ -472,7 +474,7 @@ def test_typed_titles_are_submitted_after_the_code_and_keep_earlier_restrictions
     link = open_link(site)
     assert "(line 2)" in link.press("Approve and sign", title="CEO", works_titles="Sun\n" + "x" * 2_000).text
     page = link.press("Approve and sign", title="CEO", works_titles="Sun, Again\n\nSecret Sequel\nSun, Again")
-    assert db.read(works.get_works_list, site.member(0), **scope(site)).count == 0
+    assert db.read(get_works_list, site.member(0), **scope(site)).count == 0
     assert "has been recorded" in page.enter_code().press("Sign with these details").text
     assert list_signed_works(site) == {"Sun, Again": "public", "Secret Sequel": "withheld"}
 
@@ -481,10 +483,10 @@ def test_typed_titles_are_submitted_after_the_code_and_keep_earlier_restrictions
 @pytest.mark.parametrize("is_submitted", [True, False])
 def test_existing_list_is_shown_before_typed_titles_are_added(site, is_submitted):
     start_next_case(site)
-    db.run(campaigns.ensure_joined, site.scenario.staff, **scope(site))
-    db.run(works.replace_rows, site.member(0), **scope(site), rows=ROWS)
+    db.run(ensure_joined, site.scenario.staff, **scope(site))
+    db.run(replace_rows, site.member(0), **scope(site), rows=ROWS)
     if is_submitted:
-        db.run(works.submit_list, site.member(0), **scope(site), consent="public")
+        db.run(submit_list, site.member(0), **scope(site), consent="public")
     page = sign(open_link(site), works_titles="Sun")
     assert "2 works" in page.text
     assert "ownership" not in page.text
@@ -523,24 +525,24 @@ def test_long_list_is_submitted_by_its_background_task(site, monkeypatch):
     page = upload(reach_choice(site).press("Upload your works list"), "Title\nSun\nStar")
     monkeypatch.setattr("portal.works.formats.spreadsheet.SMALL_ROWS", 1)
     page.press("Submit this list")
-    assert db.fetch(works.get_latest_submission, **scope(site)) is None
+    assert db.fetch(get_latest_submission, **scope(site)) is None
     run_worker(site.app)
-    assert db.fetch(works.get_latest_submission, **scope(site)).count == 2
+    assert db.fetch(get_latest_submission, **scope(site)).count == 2
 
 
 @pytest.mark.integration
 def test_company_with_a_shared_work_is_told_and_its_short_list_has_no_search(site):
     start_next_case(site)
     other = scope(site) | {"member_id": site.scenario.member_ids[1]}
-    db.run(campaigns.ensure_joined, site.scenario.staff, **other)
-    db.run(works.replace_rows, site.member(1), **other, rows=ROWS)
+    db.run(ensure_joined, site.scenario.staff, **other)
+    db.run(replace_rows, site.member(1), **other, rows=ROWS)
     site.scenario.submissions[other["member_id"]] = db.run(
-        works.submit_list, site.member(1), **other, consent="public"
+        submit_list, site.member(1), **other, consent="public"
     )
     site.scenario.sign(1)
     page = sign(open_link(site), works_titles="Moon").press("Sign with these details")
     assert "another member also claims" not in page.text
-    db.run(works.settle_claims, site.scenario.staff, campaign_id=other["campaign_id"], reason="Co-owned.")
+    db.run(settle_claims, site.scenario.staff, campaign_id=other["campaign_id"], reason="Co-owned.")
     assert "another member also claims" in page.open(page.path).text
     own_list = page.open(f"/campaigns/{site.scenario.campaign_id}/works").text
     assert "Moon" in own_list
@@ -565,7 +567,7 @@ def test_pasted_table_is_added_to_the_reused_list(site):
     (earlier_id,) = page.html.xpath("//*[@id='reuse-list']/@value")
     page = page.press("Approve and sign", works_choice=earlier_id, works_titles="Title\tYear\nComet\t2019")
     page.press("Approve and sign with this list")
-    earlier = {row.title for row in db.fetch(works.load_submission_rows, earlier_id)}
+    earlier = {row.title for row in db.fetch(load_submission_rows, earlier_id)}
     assert set(list_signed_works(site)) == {*earlier, "Comet"}
 
 
@@ -574,8 +576,8 @@ def test_staff_can_type_a_companys_titles(site):
     table = open_staff_page(site).press("Preview", works_titles="Title\tAuthor\nMist\tAda Quill")
     assert "Submit this list" in table.text
     open_staff_page(site).press("Preview", works_titles="1. Mist, Again\n2. 月の歌").press("Submit this list")
-    submission = db.fetch(works.get_latest_submission, **scope(site))
-    assert {row.title for row in db.fetch(works.load_submission_rows, submission.id)} == {
+    submission = db.fetch(get_latest_submission, **scope(site))
+    assert {row.title for row in db.fetch(load_submission_rows, submission.id)} == {
         "Mist, Again",
         "月の歌",
     }

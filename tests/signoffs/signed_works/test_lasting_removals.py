@@ -14,11 +14,13 @@ from portal.core.permissions import Role
 from portal.signoffs.signed_works.confirmation import find_unsigned_lists
 from portal.signoffs.signed_works.earlier_lists import provide_list
 from portal.signoffs.signed_works.removal import WorksRemoval, remove_works
-from portal.works import service as works
+from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.formats.spreadsheet import read_works_file
-from portal.works.lists.service import delete_row, reopen_list, undo_last_change
+from portal.works.lists.service import delete_row, get_works_list, reopen_list, replace_rows, undo_last_change
 from portal.works.lists.signed import SignedListError
-from portal.works.service import WorkListing, WorkRow
+from portal.works.lists.uploads import confirm_upload, save_upload
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.service import load_submission_rows, submit_list
 from tests.support.db_snapshots import restore_snapshot, save_snapshot
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.works_lists import (  # noqa: F401 - fixtures
@@ -63,7 +65,7 @@ class Company:
 
     @property
     def latest(self):
-        return db.fetch(works.get_latest_submission, *self.scope.values())
+        return db.fetch(get_latest_submission, *self.scope.values())
 
     def provide(self, listings):
         with suppress(Conflict):  # The company has a list of its own.
@@ -71,17 +73,15 @@ class Company:
             self._record_submission()
 
     def edit(self, person, listings):
-        self._submit(
-            person, lambda act: db.run(works.replace_rows, act, **self.scope, rows=to_rows(listings))
-        )
+        self._submit(person, lambda act: db.run(replace_rows, act, **self.scope, rows=to_rows(listings)))
 
     def upload(self, person, listings):
         data = "\n".join(["Title,Listing", *map(",".join, listings.items())]).encode()
 
         def import_file(act):
             file = {"file_name": "works.csv", "data": data, "result": read_works_file(data)}
-            upload = db.run(works.save_upload, act, **self.scope, **file)
-            db.run(works.confirm_upload, act, **self.scope, shown=upload.id)
+            upload = db.run(save_upload, act, **self.scope, **file)
+            db.run(confirm_upload, act, **self.scope, shown=upload.id)
 
         self._submit(person, import_file)
 
@@ -106,11 +106,11 @@ class Company:
         with suppress(SignedListError):  # A colleague cannot change a signed list.
             db.run(reopen_list, self.actors["signer"], **self.scope, stays_submitted=True)
             change(act)
-            db.run(works.submit_list, self.actors["signer"], **self.scope, consent="public")
+            db.run(submit_list, self.actors["signer"], **self.scope, consent="public")
             self._record_submission()
 
     def _record_submission(self):
-        self.since_signing.append(measure_reach(db.fetch(works.load_submission_rows, self.latest.id)))
+        self.since_signing.append(measure_reach(db.fetch(load_submission_rows, self.latest.id)))
 
 
 def to_rows(listings):
@@ -170,11 +170,11 @@ def test_list_equal_to_the_signed_one_needs_a_new_signature(scenario, schedule, 
 def test_undone_deletion_and_unchanged_list_need_no_new_signature(scenario, schedule):
     signature = sign_then_submit(scenario)
     run_as(scenario, 0, reopen_list)
-    saved = run_as(scenario, 0, works.get_works_list)
+    saved = run_as(scenario, 0, get_works_list)
     run_as(scenario, 0, delete_row, number=2, shown=saved.version)
     assert list(schedule()) == [OLD.title]
     run_as(scenario, 0, undo_last_change, shown=saved.version + 1)
-    run_as(scenario, 0, works.submit_list, consent="public")
+    run_as(scenario, 0, submit_list, consent="public")
     assert set(schedule()) == {OLD.title, SECRET.title}
     assert not db.fetch(find_unsigned_lists, scenario.round, [signature])
 

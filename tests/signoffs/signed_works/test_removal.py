@@ -15,12 +15,15 @@ from portal.letters.verification import service as verification
 from portal.rehearsal.scenario import seal_letter
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.document import verify_receipt
+from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.signed_works.confirmation import find_unsigned_lists
 from portal.signoffs.signed_works.removal import WorksRemoval, preview_removal, remove_works
-from portal.works import service as works
-from portal.works.lists.service import get_draft_works, reopen_list
+from portal.works.fields.work import WorkListing
+from portal.works.lists.service import get_draft_works, get_works_list, reopen_list
+from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.reuse import find_last_list, has_own_list, load_reusable_works
-from portal.works.submissions.service import rows_digest
+from portal.works.submissions.review import list_own_remarks, return_submission, save_work_remark
+from portal.works.submissions.service import get_submitted_rows, rows_digest
 from tests.letters.world import open_test_installation
 from tests.signoffs.scenario import build_scenario, start_of_minute
 from tests.signoffs.views.browsing import Page
@@ -48,7 +51,7 @@ WHOLE_LIST = "The whole list is left out of the letter until it is submitted aga
 
 
 def get_latest(scenario):
-    return db.fetch(works.get_latest_submission, scenario.campaign_id, scenario.member_ids[0])
+    return db.fetch(get_latest_submission, scenario.campaign_id, scenario.member_ids[0])
 
 
 def select(scenario, *numbers):
@@ -94,19 +97,19 @@ def test_removal_keeps_the_signature_and_asks_for_no_other(scenario, schedule):
     assert context["titles"] == [SECRET.title]
     assert db.fetch(log.find_entry_time, "works:list:shortened", get_latest(scenario).id)
     assert db.fetch(has_own_list, scenario.campaign_id, scenario.member_ids[0])
-    assert get_latest(scenario).digest == rows_digest([replace(OLD, consent=works.WorkListing.public)])
+    assert get_latest(scenario).digest == rows_digest([replace(OLD, consent=WorkListing.public)])
 
 
 @pytest.mark.parametrize(("numbers", "kept"), [((2,), [OLD.title]), ((), [])])
 def test_removed_work_does_not_return_when_sent_again_or_reused(scenario, schedule, numbers, kept):
     sign_list(scenario)
     remove(scenario, *numbers)
-    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="One more point.")
+    db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="One more point.")
     scenario.open()
     assert verify_receipt(scenario.sign(0).document)
     assert list(schedule()) == kept
     last = db.fetch(find_last_list, "another case", scenario.member_ids[:1])
-    reused = db.fetch(load_reusable_works, last, works.WorkListing.public) if last else []
+    reused = db.fetch(load_reusable_works, last, WorkListing.public) if last else []
     assert [row.title for row in reused] == kept
 
 
@@ -151,9 +154,9 @@ def test_unsubmitted_changes_are_neither_shown_nor_submitted(scenario, schedule)
     assert preview_removal(scenario.staff, select(scenario, 2)).titles == [SECRET.title]
     remove(scenario, 2)
     assert list(schedule()) == [OLD.title]
-    assert [row.title for row in review(scenario, works.get_submitted_rows)] == [OLD.title]
+    assert [row.title for row in review(scenario, get_submitted_rows)] == [OLD.title]
     assert [row.title for row in run_as(scenario, 0, get_draft_works)] == [NEW.title, OLD.title]
-    saved = run_as(scenario, 0, works.get_works_list)
+    saved = run_as(scenario, 0, get_works_list)
     assert (saved.state, saved.count, saved.undoable) == ("draft", 2, False)
 
 
@@ -169,10 +172,10 @@ def test_list_that_is_open_for_editing_stays_submitted(scenario):
 @pytest.mark.both_databases
 def test_returned_list_keeps_its_state_and_review_notes(scenario):
     sign_list(scenario)
-    review(scenario, works.save_work_remark, number=2, text="The year?")
-    review(scenario, works.return_submission, reason="")
+    review(scenario, save_work_remark, number=2, text="The year?")
+    review(scenario, return_submission, reason="")
     remove(scenario, 1)
-    (note,) = run_as(scenario, 0, works.list_own_remarks)
+    (note,) = run_as(scenario, 0, list_own_remarks)
     assert (note.title, note.answered, get_latest(scenario).state) == (SECRET.title, False, "returned")
 
 
@@ -220,7 +223,7 @@ def test_strict_letter_allows_no_removal(database):
 def test_preview_gives_the_effect_on_the_quorum_and_stores_nothing(scenario, closes, effect):
     sign_list(scenario, rule={"condition": TWO_WORKS})
     if closes:
-        db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+        db.run(close_round, scenario.staff, round_id=scenario.round.id)
     (message,) = preview_removal(scenario.staff, select(scenario, 2)).effects
     assert effect in message.render("en")
     assert (get_latest(scenario).count, get_verdict(scenario).reached) == (2, True)

@@ -6,9 +6,10 @@ import pytest
 
 from portal import db
 from portal.core.errors import Conflict, Forbidden
-from portal.works import service as works
+from portal.works.claims.emails import ask_claimants, notify_new_claims
+from portal.works.claims.service import list_visible_claims, list_work_claims, settle_claims
 from portal.works.fields.identifiers import parse_identifier
-from portal.works.service import WorkListing, WorkRow
+from portal.works.fields.work import WorkListing, WorkRow
 from tests.signoffs.scenario import CONSENTS
 from tests.signoffs.signed_works.test_signed_works import draft, run_as, scenario, site, submit
 from tests.support.queued_mail import list_mail
@@ -26,19 +27,18 @@ def sign_with(scenario, member, row=SONG, **choices):
 
 def notify(scenario, member):
     submission = scenario.submissions[scenario.member_ids[member]]
-    works.notify_new_claims(scenario.staff, {"submission_id": submission.id})
+    notify_new_claims(scenario.staff, {"submission_id": submission.id})
 
 
 def list_keys(scenario):
     return [
-        claim.key
-        for claim in db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
+        claim.key for claim in db.read(list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
     ]
 
 
 def ask(scenario, act=None):
     return db.run(
-        works.ask_claimants, act or scenario.staff, campaign_id=scenario.campaign_id, keys=list_keys(scenario)
+        ask_claimants, act or scenario.staff, campaign_id=scenario.campaign_id, keys=list_keys(scenario)
     )
 
 
@@ -55,9 +55,7 @@ def test_shared_identifier_removes_works_and_makes_tasks_only_in_an_earlier_roun
     is_earlier = layout == 8
     status = site.get(scenario.staff, f"/rounds/{scenario.round.id}")
     assert ("is on several members’ lists" in status) is ("/works/claims" in status) is is_earlier
-    assert (
-        bool(run_as(scenario, 0, works.list_visible_claims)) is bool(list_mail("works/claimed")) is is_earlier
-    )
+    assert bool(run_as(scenario, 0, list_visible_claims)) is bool(list_mail("works/claimed")) is is_earlier
     before_closing = draft()[1]
     scenario.carry(2)
     assert len(before_closing) == len(draft()[1]) == (0 if is_earlier else 2)
@@ -88,10 +86,10 @@ def test_entry_that_is_not_public_is_not_revealed_by_an_earlier_round_or_by_staf
     sign_with(scenario, 0)
     with pytest.raises(Conflict):
         ask(scenario)
-    assert not run_as(scenario, 0, works.list_visible_claims)
+    assert not run_as(scenario, 0, list_visible_claims)
     assert not list_mail("works/claimed")
-    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="The credits.")
-    assert not run_as(scenario, 0, works.list_visible_claims)
+    db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="The credits.")
+    assert not run_as(scenario, 0, list_visible_claims)
 
 
 @pytest.mark.both_databases
@@ -105,11 +103,11 @@ def test_asked_companies_can_answer_and_do_not_notice_a_later_withheld_entry(sit
     site.post(scenario.staff, f"{path}/settle", 409, page=path, do="ask")
     site.post(scenario.staff, f"{path}/settle", page=path, do="ask", key=list_keys(scenario))
     assert len(list_mail("works/claimed")) == len(draft()[1]) == 2
-    [claim] = run_as(scenario, 0, works.list_visible_claims)
+    [claim] = run_as(scenario, 0, list_visible_claims)
 
     submit(scenario, 2, replace(SONG, consent=WorkListing.withheld))
     assert list_keys(scenario) != [claim.key]
-    assert run_as(scenario, 0, works.list_visible_claims) == (claim,)
+    assert run_as(scenario, 0, list_visible_claims) == (claim,)
     for member in (0, 1):
         site.post(site.member(member), f"{path}/mark", page=path, do="joint", key=claim.key)
     assert [len(work.owners) for work in draft()[1]] == [2]

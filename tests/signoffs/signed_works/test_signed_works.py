@@ -10,13 +10,15 @@ from portal import db
 from portal.core.digest import digest_of
 from portal.core.errors import StaleDataError
 from portal.evidence import service as evidence
-from portal.signoffs import service as signoffs
 from portal.signoffs.models import RoundSnapshot
+from portal.signoffs.rounds.freezing import freeze_for_issue
 from portal.signoffs.signed_works.entries import _describe_work, list_entries, list_returned
-from portal.works import service as works
 from portal.works.claim_rules import NOT_OURS
+from portal.works.claims.service import answer_claims, mark_joint
+from portal.works.dto import ScheduleRow
+from portal.works.fields.work import WorkListing
 from portal.works.lists.service import reopen_list
-from portal.works.service import WorkListing
+from portal.works.submissions.review import return_submission
 from tests.faults.clients import hidden_fields
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.corrections import add_second_staff_user, amend
@@ -220,10 +222,10 @@ def test_claim_answered_after_closing_does_not_add_work_in_layout_8(scenario, sc
     monkeypatch.setattr("portal.core.letter.layouts.CURRENT", 8)
     for member in (0, 1):
         submit(scenario, member, OLD)
-    run_as(scenario, 0, works.mark_joint, keys=list_claim_keys(scenario, 0))
+    run_as(scenario, 0, mark_joint, keys=list_claim_keys(scenario, 0))
     scenario.open("1")
     scenario.carry(0)
-    run_as(scenario, 1, works.answer_claims, keys=list_claim_keys(scenario, 1), answer=NOT_OURS)
+    run_as(scenario, 1, answer_claims, keys=list_claim_keys(scenario, 1), answer=NOT_OURS)
     assert not schedule()
 
 
@@ -231,7 +233,7 @@ def test_claim_answered_after_closing_does_not_add_work_in_layout_8(scenario, sc
 def test_removing_a_disputed_work_before_closing_ends_the_dispute(scenario, schedule):
     submit(scenario, 0, OLD)
     submit(scenario, 1, OLD, NEW)
-    run_as(scenario, 0, works.mark_joint, keys=list_claim_keys(scenario, 0))
+    run_as(scenario, 0, mark_joint, keys=list_claim_keys(scenario, 0))
     scenario.open()
     scenario.sign(0)
     scenario.sign(1)
@@ -244,7 +246,7 @@ def test_a_signatory_can_disclaim_a_work_after_closing(scenario, schedule):
     share(scenario, OLD)
     scenario.open()
     scenario.carry()
-    run_as(scenario, 1, works.answer_claims, keys=list_claim_keys(scenario, 1), answer=NOT_OURS)
+    run_as(scenario, 1, answer_claims, keys=list_claim_keys(scenario, 1), answer=NOT_OURS)
     assert not any(scenario.member_ids[1] in work.owners for work in schedule().values())
 
 
@@ -274,9 +276,9 @@ def test_signatory_and_works_changes_must_be_reviewed_before_countersign_and_iss
     assert SECRET.title in response.text.partition("Changes since countersigning")[2]
     assert SECRET.title in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
     with pytest.raises(StaleDataError):
-        db.run(signoffs.freeze_for_issue, scenario.staff, letter_id=scenario.letter_id, changes_digest="")
+        db.run(freeze_for_issue, scenario.staff, letter_id=scenario.letter_id, changes_digest="")
     shown = hidden_fields(response.text)["changes"]
-    db.run(signoffs.freeze_for_issue, scenario.staff, letter_id=scenario.letter_id, changes_digest=shown)
+    db.run(freeze_for_issue, scenario.staff, letter_id=scenario.letter_id, changes_digest=shown)
 
 
 def carry_with_returned_list(scenario, **terms):
@@ -286,7 +288,7 @@ def carry_with_returned_list(scenario, **terms):
     scenario.carry()
     submission = scenario.submissions[scenario.member_ids[0]]
     scope = {"campaign_id": scenario.campaign_id, "member_id": submission.member_id}
-    db.run(works.return_submission, scenario.staff, **scope, submission_id=submission.id, reason="Check it.")
+    db.run(return_submission, scenario.staff, **scope, submission_id=submission.id, reason="Check it.")
     return submission.id
 
 
@@ -347,7 +349,7 @@ def test_signer_whose_list_is_still_a_draft_is_asked_to_sign_again(site, scenari
 
 @pytest.mark.parametrize(("layout", "ending"), [(7, ")"), (8, ", url='https://films.example/1')")])
 def test_countersigning_page_hashes_a_work_as_the_release_of_its_layout_did(layout, ending):
-    row = works.ScheduleRow(
+    row = ScheduleRow(
         ("m1",), "Salt", {}, "film", 2020, (), WorkListing.public, url="https://films.example/1"
     )
     assert _describe_work(row, {"layout": layout}) == (
@@ -364,7 +366,7 @@ def test_countersigning_page_confirms_no_guess_at_a_withheld_title(scenario, con
     scenario.sign(0)
     view = scenario.now()
     (entry,) = db.fetch(list_entries, view, scenario.staff.at)
-    row = works.ScheduleRow((entry.line.member_id,), SECRET.title, {}, "film", 2020, (), consent)
+    row = ScheduleRow((entry.line.member_id,), SECRET.title, {}, "film", 2020, (), consent)
     guess = hashlib.sha256(_describe_work(row, view.frame).encode()).hexdigest()
     is_confirmed = digest_of([entry.signoff.consents.as_json()["listing"], guess]).startswith(
         entry.digests[2]

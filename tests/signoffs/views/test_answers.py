@@ -11,10 +11,13 @@ from portal.core.errors import DatabaseUnreachableError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
-from portal.identity import service as identity
+from portal.identity.people.service import create_person
 from portal.members import names
-from portal.members import service as members
+from portal.members.registry.service import get_association, set_association
+from portal.members.seats.service import add_seat
 from portal.signoffs import service as signoffs
+from portal.signoffs.countersigning.service import return_letter_to_drafting
+from portal.signoffs.rounds.closing import cancel_round, close_round
 from tests.conftest import make_actor
 from tests.faults.clients import APPROVE, hidden_fields
 from tests.support.read_confirmations import store_read_confirmation
@@ -26,7 +29,7 @@ site = voting_site.site  # the fixture
 
 def add_colleague(site: Site, *roles: Role):
     person = db.run(
-        identity.create_person,
+        create_person,
         system_actor(datetime.now(UTC)),
         email=f"{new_id()}@example.example",
         name="Clerk",
@@ -34,7 +37,7 @@ def add_colleague(site: Site, *roles: Role):
     )
     member_id = site.scenario.member_ids[0]
     db.run(
-        members.add_seat,
+        add_seat,
         system_actor(datetime.now(UTC)),
         person_id=person.id,
         member_id=member_id,
@@ -45,9 +48,9 @@ def add_colleague(site: Site, *roles: Role):
 
 def enable_two_person_rule() -> None:
     system = system_actor(datetime.now(UTC))
-    association = db.read(lambda session, _act: members.get_association(session), system)
+    association = db.read(lambda session, _act: get_association(session), system)
     db.run(
-        members.set_association,
+        set_association,
         system,
         names=association.names,
         code=association.code,
@@ -85,7 +88,7 @@ def test_signing_page_shows_changes_since_revision_last_read_approved_or_request
     store_read_confirmation(signatory, revision_id)
     assert "The letter has been revised" not in site.get(signatory, path)
     site.post(site.member(1), path, **SIGN)
-    db.run(signoffs.cancel_round, site.scenario.staff, round_id=round_id, reason="A clearer text.")
+    db.run(cancel_round, site.scenario.staff, round_id=round_id, reason="A clearer text.")
     site.scenario.publish(change=lambda code, text: text.replace("Service", "Newcomer"))
     path = f"/rounds/{open_vote(site)}/sign"
     page = site.get(signatory, path)
@@ -237,7 +240,7 @@ def test_returned_letter_is_shown_to_member_as_being_revised(site):
     assert "An officer of the association will countersign" in site.get(signatory, path)
     assert "Signed. We will email you" in site.get(signatory, "/")
     db.run(
-        signoffs.return_letter_to_drafting,
+        return_letter_to_drafting,
         site.scenario.officers[0],
         round_id=round_id,
         reason="Not for members.",
@@ -263,7 +266,7 @@ def test_withdrawal_is_rejected_if_consequences_changed_since_display(site, even
     for n in range(3):
         site.post(site.member(n), f"/rounds/{round_id}/sign", **SIGN)
     page = site.get(signatory, path)
-    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=round_id)
+    scenario.round = db.run(close_round, scenario.staff, round_id=round_id)
     if event == "numbered":
         page = site.get(signatory, path)
         scenario.countersign()

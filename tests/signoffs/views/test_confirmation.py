@@ -9,11 +9,11 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.permissions import Role
 from portal.identity.models import Person
-from portal.members import service as members
-from portal.signoffs import service as signoffs
+from portal.members.seats.service import add_seat
+from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.signed_works.removal import WorksRemoval, remove_works
 from portal.signoffs.voiding.service import void_approval
-from portal.works.service import get_latest_submission
+from portal.works.submissions.latest import get_latest_submission
 from tests.signoffs.requests.helpers import configure, latest_token, start_code_session
 from tests.signoffs.views.browsing import Page, open_link, sign
 from tests.support.scenarios import link_signer, voting_site
@@ -33,7 +33,7 @@ def submit_list(site, round_id):
 
 
 def revise(site, round_id):
-    db.run(signoffs.cancel_round, site.scenario.staff, round_id=round_id, reason="A clearer text.")
+    db.run(cancel_round, site.scenario.staff, round_id=round_id, reason="A clearer text.")
     site.scenario.publish("A new name.", change=lambda _code, text: text.replace("Service", "Newcomer"))
     return open_vote(site, requests=False)
 
@@ -215,7 +215,7 @@ def test_two_person_rule_notice_is_shown_to_signer_without_colleague(site, round
     db.run(lambda session, _act: session.execute(disable).close(), site.scenario.staff)
     assert f"{explanation} To add a colleague, contact the association" in page.open(page.path).text
     manager = {"person_id": start_code_session(latest_token()).person_id, "roles": [Role.manager]}
-    db.run(members.add_seat, site.scenario.staff, member_id=site.scenario.member_ids[0], **manager)
+    db.run(add_seat, site.scenario.staff, member_id=site.scenario.member_ids[0], **manager)
     assert f"{explanation} Invite a colleague" in page.open(page.path).text
 
 
@@ -254,7 +254,7 @@ def test_stale_signing_forms_show_current_round_and_keep_input(site, round_id):
     assert in_session.open(in_session.path).path == f"/rounds/{new_round_id}/sign"
     assert RECEIPT in pages[-1].press("Approve and sign").text
 
-    db.run(signoffs.cancel_round, site.scenario.staff, round_id=new_round_id, reason="Called off.")
+    db.run(cancel_round, site.scenario.staff, round_id=new_round_id, reason="Called off.")
     closed = pages[0].press("Decline", reason="Too late for us.")
     assert "answers are no longer accepted" in closed.text
     assert "Too late for us." in closed.text

@@ -10,10 +10,12 @@ import sqlalchemy as sa
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
 from portal.members.models import Seat
-from portal.signoffs import service as signoffs
+from portal.members.registry.service import edit_member, load_member
+from portal.members.registry.validation import MemberRow
+from portal.members.seats.service import add_seat, list_person_seats
+from portal.signoffs.countersigning.service import preview_countersignature
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.rounds.reopening import reopen_round
@@ -60,7 +62,7 @@ def test_officers_are_printed_in_the_order_of_the_users_page(site, status):  # n
     scenario.countersign(0)
     preview = db.read(preview_issuance, scenario.staff, round_id=scenario.round.id)
     assert list_names(preview) == ["Officer 0", "Officer 1"]
-    (seat,) = db.fetch(members.list_person_seats, scenario.officers[1].person_id)
+    (seat,) = db.fetch(list_person_seats, scenario.officers[1].person_id)
     site.post(scenario.staff, f"/seats/{seat.id}", do="save", roles="officer", print_position="1")
     site.post(scenario.staff, f"/seats/{seat.id}", do="save", roles="officer")  # This keeps the position.
     users = site.get(scenario.staff, "/association")
@@ -73,9 +75,9 @@ def test_officers_are_printed_in_the_order_of_the_users_page(site, status):  # n
 def test_signatories_are_listed_in_the_letters_order(site, monkeypatch, layout, order):  # noqa: F811
     monkeypatch.setattr("portal.core.letter.layouts.CURRENT", layout)
     scenario = site.scenario
-    member = db.fetch(members.load_member, scenario.member_ids[0])
-    row = replace(members.MemberRow.from_view(member), reading="ワタリ")
-    db.run(members.edit_member, scenario.staff, member_id=member.id, row=row, shown=member.digest)
+    member = db.fetch(load_member, scenario.member_ids[0])
+    row = replace(MemberRow.from_view(member), reading="ワタリ")
+    db.run(edit_member, scenario.staff, member_id=member.id, row=row, shown=member.digest)
     scenario.open(deadline=scenario.staff.at + timedelta(days=14))
     page = site.get(scenario.officers[0], f"/rounds/{scenario.carry(0, 1, 2).id}")
     names = lxml.html.fromstring(page).xpath("//*[@id='letter-entries']/ul//bdi/text()")
@@ -155,14 +157,14 @@ def test_request_for_changes_after_a_countersignature_discards_nothing(site, cha
 
 def test_officer_gives_a_latin_name_and_english_title_once(site, status):  # noqa: F811
     def appoint(session, act):
-        person = identity.create_person(session, act, email="mori@guild.example", name="森 葵", language="en")
-        members.add_seat(
+        person = create_person(session, act, email="mori@guild.example", name="森 葵", language="en")
+        add_seat(
             session, act, person_id=person.id, member_id=None, roles=[Role.officer], title={"ja": "理事長"}
         )
         return replace(site.scenario.officers[0], person_id=person.id, person_name=person.name)
 
     def preview():
-        return db.read(signoffs.preview_countersignature, officer, round_id=site.scenario.round.id)
+        return db.read(preview_countersignature, officer, round_id=site.scenario.round.id)
 
     assert 'name="latin_name"' not in site.get(site.scenario.officers[0], status)
     officer = db.run(appoint, system_actor(site.scenario.staff.at))

@@ -6,7 +6,7 @@ import random
 import pytest
 
 from portal import db
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.closing import cancel_round
 from tests.signoffs.scenario import create_test_campaign
 from tests.signoffs.views.browsing import open_link, sign
 from tests.signoffs.views.test_code_sessions import expire_sessions, start_session
@@ -125,7 +125,7 @@ def test_input_survives_answering_another_letter(site, link):
 
 @pytest.mark.variation
 def test_code_on_an_old_link_points_to_the_waiting_letter_without_opening_it(site, round_id, link):
-    db.run(signoffs.cancel_round, site.scenario.staff, round_id=round_id, reason="No longer needed.")
+    db.run(cancel_round, site.scenario.staff, round_id=round_id, reason="No longer needed.")
     second_id = send_second_letter(site)
     assert "Another letter is waiting" not in link.open(link.path).text
     assert "Looking for a newer letter?" in link.open(link.path).text

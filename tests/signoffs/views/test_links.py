@@ -7,11 +7,10 @@ from html import unescape
 import pytest
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import ensure_joined
 from portal.core.actor import system_actor
 from portal.rehearsal.scenario import PASSWORD
-from portal.signoffs import service as signoffs
-from portal.signoffs.rounds.closing import close_due_rounds
+from portal.signoffs.rounds.closing import cancel_round, close_due_rounds
 from tests.faults.clients import hidden_fields
 from tests.signoffs.requests.helpers import prove_address
 from tests.signoffs.scenario import STRICT
@@ -139,12 +138,10 @@ def test_signer_delegates_works_list_and_forwards_signature_request(site, round_
 
 @pytest.mark.integration
 def test_returning_signer_sees_changes_first_and_can_comment(site, round_id):
-    db.run(signoffs.cancel_round, site.scenario.staff, round_id=round_id, reason="A clearer text.")
+    db.run(cancel_round, site.scenario.staff, round_id=round_id, reason="A clearer text.")
     site.scenario.publish(change=lambda _code, text: text.replace("Service", "Newcomer"))
     db.run(
-        lambda s, act: campaigns.ensure_joined(
-            s, act, site.scenario.campaign_id, site.scenario.member_ids[0]
-        ),
+        lambda s, act: ensure_joined(s, act, site.scenario.campaign_id, site.scenario.member_ids[0]),
         site.scenario.staff,
     )
     signer = request_signer(site, open_vote(site, requests=False))

@@ -10,6 +10,7 @@ from PIL import Image
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.core.digest import canonical_json
 from portal.core.errors import ValidationError
 from portal.letters.issuance import snapshot
@@ -17,7 +18,8 @@ from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record import images
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind
-from portal.members import service as members
+from portal.members.registry.logos import MAX_LOGO_BYTES, prepare_logo
+from portal.members.registry.service import get_member
 from portal.ops.backup.file_refs import list_required_digests
 from portal.signoffs.answers.entry import build_entry, describe_signer
 from portal.signoffs.rounds import freezing
@@ -37,7 +39,7 @@ def make_logo(colour, size=(900, 300)):
 
 
 def open_round_with_style(site, style):
-    options = campaigns.LetterOptions(signatories=campaigns.SignatoryStyle(style))
+    options = LetterOptions(signatories=SignatoryStyle(style))
     scenario = site.scenario
     db.run(
         campaigns.set_letter_options,
@@ -50,7 +52,7 @@ def open_round_with_style(site, style):
 
 
 def load_member(site, n=0):
-    return db.read(members.get_member, site.scenario.staff, member_id=site.scenario.member_ids[n])
+    return db.read(get_member, site.scenario.staff, member_id=site.scenario.member_ids[n])
 
 
 def upload_logo(site, n, colour):
@@ -134,7 +136,7 @@ def test_logo_is_private_to_member_and_upload_must_be_valid_image(site):
     )
     assert "Choose a file." in site.post(owner, path, 422).text
     with pytest.raises(ValidationError):
-        members.prepare_logo(make_logo("red")[0].read() + bytes(members.MAX_LOGO_BYTES))
+        prepare_logo(make_logo("red")[0].read() + bytes(MAX_LOGO_BYTES))
     site.post(owner, path, do="remove")
     assert load_member(site).logo is None
 

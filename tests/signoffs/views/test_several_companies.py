@@ -8,11 +8,12 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.identity import service as identity
 from portal.identity.models import SignInSession
-from portal.members import service as members
+from portal.identity.people.service import find_person
 from portal.members.invitations.signers import Invitee
 from portal.members.registry.membership import set_has_left
+from portal.members.registry.service import load_member
+from portal.members.seats.service import add_seat, list_person_seats
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
@@ -40,7 +41,7 @@ class Group:
         restore_step_up(site.app)
         self.site, self.round_id, self.client = site, round_id, site.app.test_client()
         self.member_ids, self.links, self.request_ids = site.scenario.member_ids, {}, {}
-        self.names = [db.fetch(members.load_member, key).names["en"] for key in self.member_ids]
+        self.names = [db.fetch(load_member, key).names["en"] for key in self.member_ids]
         for n in range(3):
             self.ask(n)
 
@@ -202,7 +203,7 @@ def test_code_does_not_open_a_locked_link(group):
 @pytest.mark.parametrize(
     "strengthen",
     [
-        lambda: ensure_authenticator(db.fetch(identity.find_person, EMAIL).id),
+        lambda: ensure_authenticator(db.fetch(find_person, EMAIL).id),
         lambda: configure(second_factor_for_all=True),
     ],
     ids=["own second factor", "second factor for all"],
@@ -248,16 +249,16 @@ def test_thank_you_leads_to_each_waiting_company_after_a_sign_in_code(group):
 def give_second_seat(site):
     """Make the first company's signatory a signatory of the second, and return a client in the first seat."""
     first, staff = site.member(0), site.scenario.staff
-    (seat,) = db.fetch(members.list_person_seats, first.person_id)
+    (seat,) = db.fetch(list_person_seats, first.person_id)
     second = {"person_id": first.person_id, "member_id": site.scenario.member_ids[1]}
-    db.run(members.add_seat, system_actor(staff.at), **second, roles=seat.granted, authority="Director")
+    db.run(add_seat, system_actor(staff.at), **second, roles=seat.granted, authority="Director")
     return client_for(site.app, first.person_id, seat.id)
 
 
 @pytest.mark.integration
 def test_account_continues_in_its_next_seat_and_the_first_tab_does_not_follow(site, round_id):
     client = give_second_seat(site)
-    names = [db.fetch(members.load_member, key).names["en"] for key in site.scenario.member_ids]
+    names = [db.fetch(load_member, key).names["en"] for key in site.scenario.member_ids]
     receipt = Page(client, client.get(f"/rounds/{round_id}/sign")).press("Approve and sign", title="Counsel")
     first_tab = follow(receipt, "Back to letter")
     last = receipt.press(f"Continue with {names[1]}").press("Approve and sign", title="Director")
@@ -279,7 +280,7 @@ def use_link_code(group):
 
 def use_account(group):
     use_link_code(group)
-    group.client = client_for(group.site.app, db.fetch(identity.find_person, EMAIL).id)
+    group.client = client_for(group.site.app, db.fetch(find_person, EMAIL).id)
 
 
 @pytest.mark.integration

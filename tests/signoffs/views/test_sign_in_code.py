@@ -6,8 +6,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.identity import service as identity
 from portal.identity.models import SignInSession
+from portal.identity.people.service import get_people
 from portal.members.models import Member
 from portal.signoffs.requests import service as requests
 from tests.signoffs.requests.helpers import create_account
@@ -123,7 +123,7 @@ def test_form_survives_the_end_of_the_session(site, signing_page):
 
 
 def test_account_holder_signs_under_their_request_without_the_link(site, round_id):
-    (person,) = db.fetch(identity.get_people, [site.member(0).person_id]).values()
+    (person,) = db.fetch(get_people, [site.member(0).person_id]).values()
     asked, client = request_signature(site, round_id, 0, person.email), site.client(site.member(0))
     page = Page(client, client.get(f"/rounds/{round_id}/sign?signer={asked.id}"))
     page.press("Approve and sign", title="Counsel")

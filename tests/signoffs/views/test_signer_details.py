@@ -4,19 +4,22 @@ import pytest
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.drafting import service as drafting
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.drafting.imports.reader import import_text
-from portal.members import service as members
-from portal.sending import service as sending
+from portal.members.seats.service import list_active_seats
+from portal.sending.drafts import create_letter
 from portal.signoffs.answers.history import get_job_title_in_any_case
 from portal.signoffs.requests import service as requests
+from portal.works.submissions.latest import get_latest_submission
 from tests.sending.link_visitor import Visitor
 from tests.signoffs.views.browsing import Page, open_link, sign
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.link_signer import EMAIL, get_answer, request_signer
 from tests.support.scenarios.office import LETTER, Office
 from tests.support.scenarios.voting_site import SIGN, open_vote
+from tests.support.stubs import replace_function
 
 pytestmark = pytest.mark.variation
 
@@ -27,7 +30,7 @@ CHOICES = {"naming": "public", "works_choice": "none"}
 @pytest.fixture
 def round_id(site):
     scenario = site.scenario
-    options = campaigns.LetterOptions(signatories=campaigns.SignatoryStyle.signers)
+    options = LetterOptions(signatories=SignatoryStyle.signers)
     db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options)
     return open_vote(site, visibility="counts", requests=False)
 
@@ -58,12 +61,10 @@ def test_account_holders_title_is_offered_in_another_case_but_not_by_its_link(si
     open_signed_in(site, round_id).press("Approve and sign", title="Studio Head", **CHOICES)
     staff, signer = site.scenario.staff, site.member(0)
     seat = next(
-        seat
-        for seat in db.fetch(members.list_active_seats, signer.member_id)
-        if seat.person_id == signer.person_id
+        seat for seat in db.fetch(list_active_seats, signer.member_id) if seat.person_id == signer.person_id
     )
     imported, addressee = import_text(LETTER, markdown=True), {"names": {"en": "Treasury"}}
-    letter = db.run(sending.create_letter, staff, addressee=addressee, imported=imported)
+    letter = db.run(create_letter, staff, addressee=addressee, imported=imported)
     company = next(iter(seat.member_names.values()))
     view = Office(staff, {}, letter).send(f"{company}, {seat.person_name}, {seat.email}")
     assert open_signed_in(site, view.id).value("title") == "Studio Head"
@@ -107,7 +108,7 @@ def test_receipt_opens_as_a_thank_you_only_after_answering(site, round_id):
 
 
 def test_link_prefills_staffs_title_and_reveals_a_correction_only_after_the_code(site, round_id, monkeypatch):
-    monkeypatch.setattr("portal.works.service.get_latest_submission", lambda *_args: None)
+    replace_function(monkeypatch, get_latest_submission, lambda *_args: None)
     scope = {"round_id": round_id, "member_id": site.member(0).member_id}
     person = {"name": "Jane Smith", "email": EMAIL, "language": "en"}
     db.run(requests.request_signature, site.scenario.staff, title="Counsel", **scope, **person)

@@ -7,16 +7,16 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.campaigns import service as campaigns
-from portal.signoffs import service as signoffs
-from portal.works import service as works
-from portal.works.service import get_latest_submission
+from portal.campaigns import participation
+from portal.signoffs.rounds.closing import cancel_round
+from portal.works.submissions.latest import get_latest_submission
 from tests.faults.clients import hidden_fields
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.views.participants import set_invited
 from tests.support.scenarios import voting_site
 from tests.support.scenarios.link_signer import get_answer, read_defaults
 from tests.support.scenarios.voting_site import SIGN, open_vote
+from tests.support.stubs import replace_function
 
 site = voting_site.site  # the fixture
 
@@ -24,7 +24,8 @@ site = voting_site.site  # the fixture
 def has_joined(site, n=0):
     scenario = site.scenario
     return db.read(
-        lambda s, _a: campaigns.has_joined(s, scenario.campaign_id, scenario.member_ids[n]), scenario.staff
+        lambda s, _a: participation.has_joined(s, scenario.campaign_id, scenario.member_ids[n]),
+        scenario.staff,
     )
 
 
@@ -89,7 +90,7 @@ def test_invited_member_can_open_comment_page_from_signing_page(site):
 
 @pytest.mark.integration
 def test_replacing_works_list_after_signing_asks_for_new_signature(site, monkeypatch):
-    monkeypatch.setattr(works, "get_latest_submission", get_latest_submission)  # Undo the scenario's stub.
+    replace_function(monkeypatch, get_latest_submission, get_latest_submission)  # Undo the scenario's stub.
     round_id, signatory = open_vote(site), site.member(0)
     path, warning = f"/rounds/{round_id}/sign", "Your works list has changed since your company signed."
     site.client(signatory).post(
@@ -124,7 +125,7 @@ def test_works_list_cannot_be_replaced_after_vote_is_cancelled(site):
     round_id, signatory = open_vote(site), site.member(0)
     set_invited(site)
     fields = upload(site, round_id)
-    db.run(signoffs.cancel_round, site.scenario.staff, round_id=round_id, reason="A clearer text.")
+    db.run(cancel_round, site.scenario.staff, round_id=round_id, reason="A clearer text.")
     assert site.client(signatory).post(f"/rounds/{round_id}/works/confirm", data=fields).status_code == 409
     site.get(signatory, f"/rounds/{round_id}/works", 409)
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from portal import db
-from portal.works import service as works
+from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.views.browsing import open_link
 from tests.signoffs.views.test_code_sessions import start_session
 from tests.support.scenarios import link_signer, voting_site
@@ -30,7 +30,7 @@ def link(site, round_id):
 @pytest.fixture
 def signed_titles(site, round_id):
     return lambda: [
-        row.title for row in db.fetch(works.load_submission_rows, get_answer(site, round_id).submission_id)
+        row.title for row in db.fetch(load_submission_rows, get_answer(site, round_id).submission_id)
     ]
 
 
@@ -172,14 +172,14 @@ def test_signer_corrects_one_title_and_keeps_every_other_detail(site, round_id, 
         return page.open(page.html.xpath("//main//a[.=$label]/@href", label=label)[0])
 
     link.press("Approve and sign", works_titles=TABLE, **ANSWER).enter_code("Continue").press(SIGN_UPLOAD)
-    first, second = db.fetch(works.load_submission_rows, get_answer(site, round_id).submission_id)
+    first, second = db.fetch(load_submission_rows, get_answer(site, round_id).submission_id)
     assert (list(second.creators), len(second.identifiers)) == (["Rin Oda"], 1)
     page = link.open(f"/rounds/{round_id}/sign").press("Change list").press("Edit list")
     page = follow(page, "Snu").press("Save", title="Sun")
     assert signed_titles() == ["Snu", "Moon"]
     assert "Submit list" not in page.text
     follow(page, "Sign again").press("Approve and sign")
-    rows = db.fetch(works.load_submission_rows, get_answer(site, round_id).submission_id)
+    rows = db.fetch(load_submission_rows, get_answer(site, round_id).submission_id)
     assert list(rows) == [replace(first, title="Sun"), second]
 
 

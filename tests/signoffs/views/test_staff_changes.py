@@ -5,8 +5,9 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.members import service as members
-from portal.members.seats.service import make_seat
+from portal.members.accounts import disable_person
+from portal.members.registry.service import get_association, set_association
+from portal.members.seats.service import list_person_seats, make_seat
 from tests.signoffs.scenario import BOTH_LEVELS
 from tests.support.scenarios.voting_site import open_vote, site
 
@@ -15,9 +16,9 @@ pytestmark = pytest.mark.variation
 
 
 def change_details(site, **changes):
-    old = db.fetch(members.get_association)
+    old = db.fetch(get_association)
     details = {"names": old.names, "code": old.code, "address": old.address, "contact": old.contact}
-    db.run(members.set_association, site.scenario.staff, **details | changes, settings=old.settings)
+    db.run(set_association, site.scenario.staff, **details | changes, settings=old.settings)
 
 
 def test_officer_sees_the_earlier_details_and_sending_again_uses_the_new_ones(site):
@@ -46,14 +47,14 @@ def test_disabled_officers_are_marked_and_status_leads_to_appointing_another(sit
     site.scenario.carry()
     for officer in site.scenario.officers:
         assert "/settings/officer" not in site.get(staff, status)
-        db.run(members.disable_person, system_actor(staff.at), person_id=officer.person_id)
+        db.run(disable_person, system_actor(staff.at), person_id=officer.person_id)
     assert "/settings/officer" in site.get(staff, status)
     assert site.get(staff, "/association").count("Disabled") == 2
 
 
 def test_pages_that_remove_a_user_mention_the_reply_to_address(site):
     staff = site.scenario.staff
-    (seat,) = db.fetch(members.list_person_seats, site.scenario.officers[0].person_id)
+    (seat,) = db.fetch(list_person_seats, site.scenario.officers[0].person_id)
     assert "reply-to address" not in site.get(staff, f"/seats/{seat.id}")
     change_details(site, contact=seat.email)
     for path in (f"/seats/{seat.id}", f"/seats/{seat.id}/hand-over", f"/people/{seat.person_id}"):

@@ -13,9 +13,11 @@ from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
 from portal.notifications.models import Message
 from portal.rehearsal.scenario import seal_letter
-from portal.signoffs import service as signoffs
 from portal.signoffs.consents import Naming
+from portal.signoffs.models import Visibility
 from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds import closing
+from portal.signoffs.rounds.closing import cancel_round, close_round_if_due
 from portal.signoffs.sign_on import links, supporters
 from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
 from tests.faults.clients import hidden_fields
@@ -29,7 +31,7 @@ NOTE = "Counsel asked for this."
 
 
 def open_round(scenario):
-    return scenario.open(deadline=datetime.now(UTC) + timedelta(days=9), visibility=signoffs.Visibility.names)
+    return scenario.open(deadline=datetime.now(UTC) + timedelta(days=9), visibility=Visibility.names)
 
 
 @pytest.fixture
@@ -117,7 +119,7 @@ def test_supporter_withdraws_with_a_code_although_members_need_a_second_factor(s
 def test_supporter_signs_revision_despite_two_person_rule_and_keeps_naming(site, supporter):
     scenario = site.scenario
     scenario.publish(NOTE, lambda _code, text: text.replace("Yet in response", "In response", 1))
-    db.run(signoffs.close_round_if_due, scenario.staff, scenario.round.id)
+    db.run(close_round_if_due, scenario.staff, scenario.round.id)
     interim_page = supporter.client.get(supporter.path).text
     assert "Yet in response" in interim_page
     assert NOTE not in interim_page
@@ -139,7 +141,7 @@ def test_supporter_signs_revision_despite_two_person_rule_and_keeps_naming(site,
 def close_round(scenario, first=0):
     for index in range(first, len(scenario.member_ids)):
         scenario.sign(index)
-    db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    db.run(closing.close_round, scenario.staff, round_id=scenario.round.id)
 
 
 def test_supporter_is_not_warned_about_the_quorum(site, supporter):
@@ -155,7 +157,7 @@ def test_left_out_supporter_gets_the_sign_on_link_after_a_code_unless_replaced(s
     scenario, letter = site.scenario, {"letter_id": site.scenario.letter_id}
     path = db.run(links.open_link, scenario.staff, **letter).path
     scenario.publish(NOTE, lambda _code, text: text.replace("Yet in response", "In response", 1))
-    db.run(signoffs.close_round_if_due, scenario.staff, scenario.round.id)
+    db.run(close_round_if_due, scenario.staff, scenario.round.id)
     open_round(scenario)
     close_round(scenario)
     scenario.countersign()
@@ -252,7 +254,7 @@ def test_corrected_name_survives_sending_again_and_is_sealed(site, supporter):
     accept_name(scenario, "Ink Club")
     assert "Ink Society" not in supporter.client.get(f"/rounds/{scenario.round.id}/sign").text
     propose_name(site, supporter, "Ink Guild")
-    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Too early.")
+    db.run(cancel_round, scenario.staff, round_id=scenario.round.id, reason="Too early.")
     open_round(scenario)
     supporter = Signer(site)
     supporter.send(

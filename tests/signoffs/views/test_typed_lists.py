@@ -6,13 +6,18 @@ import pytest
 
 from portal import db
 from portal.signoffs.views import signing_list
-from portal.works import service as works
-from portal.works.submissions.latest import get_latest_submissions, get_latest_submissions_for
+from portal.works.submissions.latest import (
+    get_latest_submission,
+    get_latest_submissions,
+    get_latest_submissions_for,
+)
+from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.views.browsing import open_link, sign
 from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, request_signer
 from tests.support.scenarios.mail_queue import list_message_rows
 from tests.support.scenarios.renames import rename_company
+from tests.support.stubs import replace_function
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 SIGNED = ["Bluff Oyters", "Night Ferry"]
@@ -31,9 +36,9 @@ def printed(site, round_id):
 
     def read():
         answer = get_answer(site, round_id)
-        latest = db.fetch(works.get_latest_submission, site.scenario.campaign_id, answer.member_id)
+        latest = db.fetch(get_latest_submission, site.scenario.campaign_id, answer.member_id)
         assert (latest.id, latest.state) == (answer.submission_id, "submitted")
-        return [row.title for row in db.fetch(works.load_submission_rows, latest.id)]
+        return [row.title for row in db.fetch(load_submission_rows, latest.id)]
 
     return read
 
@@ -132,7 +137,7 @@ def test_list_that_text_cannot_hold_opens_in_the_editor(thanks, change):
 @pytest.mark.variation
 def test_signer_who_leaves_an_edit_unsigned_is_emailed(site, thanks, monkeypatch):
     for real in (get_latest_submissions, get_latest_submissions_for):  # Undo the scenario's stubs.
-        monkeypatch.setattr(works, real.__name__, real)
+        replace_function(monkeypatch, real, real)
     worker = site.app.extensions["rensho-worker"]()
     worker.drain()
     follow(open_editor(thanks), "Bluff Oyters").press("Save", title="Bluff Oysters")

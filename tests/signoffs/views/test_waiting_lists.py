@@ -9,7 +9,7 @@ from portal import db
 from portal.drafting.models import Comment
 from portal.signoffs import service
 from portal.signoffs.signed_works.confirmation import find_unsigned_lists
-from portal.works import service as works
+from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.views.browsing import Page, open_link, sign
 from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, request_signer
@@ -98,7 +98,7 @@ def test_fixed_rows_keep_their_positions(site, round_id, upload):
     for title in MISSING_TITLES:
         page = fix_first_row(page, campaign_id, title)
     approve(page, round_id)
-    rows = db.fetch(works.load_submission_rows, get_answer(site, round_id).submission_id)
+    rows = db.fetch(load_submission_rows, get_answer(site, round_id).submission_id)
     assert [row.title for row in rows] == ["Sun", "Moon", "Star", "Rain", "Snow"]
 
 

@@ -7,9 +7,14 @@ import pytest
 from portal import db
 from portal.core.errors import NotFound
 from portal.core.permissions import Role
-from portal.members import service as members
-from portal.signoffs import service as signoffs
+from portal.members.invitations.answers import accept_invitation
+from portal.members.seats.authority import withdraw_authority
+from portal.members.seats.service import end_seat, grant_roles, list_seats
+from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.codes import send_code
+from portal.signoffs.requests.grants import declare_authority
+from portal.signoffs.tally import list_signoff_history
 from portal.signoffs.voiding.service import review_approvals
 from tests.members.invitations.test_handover import hand_over
 from tests.members.seats.test_authority_claims import _newest_token
@@ -35,7 +40,7 @@ __all__ = ["draft", "site", "vote"]
 
 
 def get_seat(scenario, member):
-    return db.read(members.list_seats, scenario.staff, member_id=scenario.member_ids[member])[0]
+    return db.read(list_seats, scenario.staff, member_id=scenario.member_ids[member])[0]
 
 
 def list_changes(scenario):
@@ -53,7 +58,7 @@ def test_approval_without_authority_is_flagged_and_voided_through_pages(site):
     status, path = f"/rounds/{scenario.round.id}", f"/rounds/{scenario.round.id}/approvals/{approval.id}/void"
     assert "Check these signatures" not in site.get(staff, status)
     claim_id = get_seat(scenario, 0).standing.id
-    db.run(members.withdraw_authority, staff, claim_id=claim_id, reason="Never had authority.")
+    db.run(withdraw_authority, staff, claim_id=claim_id, reason="Never had authority.")
     for act in (staff, officer):
         assert "Never had authority." in site.get(act, status)
     assert path in site.get(staff, status)
@@ -65,9 +70,7 @@ def test_approval_without_authority_is_flagged_and_voided_through_pages(site):
     assert REASON in text
     assert "will not be reinstated" in text
     assert "Check these signatures" not in text
-    voiding = db.read(
-        lambda s, _: signoffs.list_signoff_history(s, scenario.round.id, approval.member_id), staff
-    )[-1]
+    voiding = db.read(lambda s, _: list_signoff_history(s, scenario.round.id, approval.member_id), staff)[-1]
     reader = create_account()
     colleague = add_user(reader.name, approval.member_id, roles=[Role.viewer], person_id=reader.id)
     for page in (f"{status}/sign", f"/signoffs/{approval.id}", f"/signoffs/{voiding.id}"):
@@ -83,11 +86,11 @@ def test_approval_review_distinguishes_removed_signer_from_one_who_left(site):
     scenario = site.scenario
     scenario.open(deadline=scenario.staff.at + timedelta(days=14))
     scenario.carry()
-    db.run(members.end_seat, scenario.staff, seat_id=get_seat(scenario, 0).id)
-    db.run(members.grant_roles, scenario.staff, seat_id=get_seat(scenario, 1).id, roles=[Role.viewer])
+    db.run(end_seat, scenario.staff, seat_id=get_seat(scenario, 0).id)
+    db.run(grant_roles, scenario.staff, seat_id=get_seat(scenario, 1).id, roles=[Role.viewer])
     hand_over(scenario.staff, get_seat(scenario, 2))
     db.run(
-        members.accept_invitation,
+        accept_invitation,
         anonymous_actor(),
         token=_newest_token(),
         name="Successor",
@@ -102,8 +105,8 @@ def test_approval_review_distinguishes_removed_signer_from_one_who_left(site):
 def sign_by_link(app, scenario):
     token = send_request(scenario)
     act = get_signer_actor(app, scenario, token)
-    db.run(requests.declare_authority, act, round_id=scenario.round.id, title="General Counsel")
-    return token, act, db.run(signoffs.submit_signoff, act, **answer(scenario)).signoff
+    db.run(declare_authority, act, round_id=scenario.round.id, title="General Counsel")
+    return token, act, db.run(submit_signoff, act, **answer(scenario)).signoff
 
 
 @pytest.mark.variation
@@ -122,7 +125,7 @@ def test_voiding_approval_revokes_signers_link_and_code_session(app, vote):
     void(vote, approval, act=vote.at(vote.staff, datetime.now(UTC)))
     assert client.get(page).status_code != 200
     with pytest.raises(NotFound):
-        db.run(requests.send_code, anonymous_actor(), token=token)
+        db.run(send_code, anonymous_actor(), token=token)
     assert {EMAIL, "legal0@example.example"} < set(dict(list_mail("signoffs/voided")))
 
 

@@ -17,8 +17,8 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.seats.service import add_seat
 from tests.application.crawl import SimilarUrlFilter, resolve_local_url
 from tests.support.audit.contents import read_emails
 from tests.support.sessions import client_for, ensure_authenticator
@@ -109,7 +109,7 @@ def enter_by_account(app: Flask, member_id: str) -> FlaskClient:
     """Give a member a new account, as staff may at any time, and sign in with it."""
     act = system_actor(datetime.now(UTC))
     person = db.run(
-        identity.create_person,
+        create_person,
         act,
         email=f"{new_id()}@reader.example",
         name="Robin Reader",
@@ -118,5 +118,5 @@ def enter_by_account(app: Flask, member_id: str) -> FlaskClient:
     )
     ensure_authenticator(person.id)
     roles = [Role.manager, Role.contributor]
-    seat = db.run(members.add_seat, act, person_id=person.id, member_id=member_id, roles=roles, title={})
+    seat = db.run(add_seat, act, person_id=person.id, member_id=member_id, roles=roles, title={})
     return client_for(app, person.id, seat.id)

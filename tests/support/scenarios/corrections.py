@@ -22,11 +22,11 @@ def add_second_staff_user(scenario, at=AT, name="Second"):
     """Create a second staff user and return their actor."""
 
     def make(session, act):
-        from portal.identity import service as identity
-        from portal.members import service as members
+        from portal.identity.people.service import create_person
+        from portal.members.seats.service import add_seat
 
-        person = identity.create_person(session, act, email="second@fca.example", name=name, language="ja")
-        members.add_seat(session, act, person_id=person.id, member_id=None, roles=[Role.case_manager])
+        person = create_person(session, act, email="second@fca.example", name=name, language="ja")
+        add_seat(session, act, person_id=person.id, member_id=None, roles=[Role.case_manager])
         return make_actor(Role.case_manager, person_id=person.id, at=at, person_name=name)
 
     return db.run(make, scenario.staff)

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from portal import db
-from portal.members import service as members
+from portal.members.invitations.answers import accept_invitation
 from portal.members.invitations.dto import find_account
 from tests.signoffs.requests.helpers import PASSWORD, proven_invitee
 
@@ -12,4 +12,4 @@ def accept_as_invitee(token, email, at):
     """Use the account of *email* if there is one, and otherwise create it."""
     account = db.fetch(find_account, email)
     actor = replace(proven_invitee(token), at=at, person_id=account and account.id)
-    return db.run(members.accept_invitation, actor, token=token, password=PASSWORD)
+    return db.run(accept_invitation, actor, token=token, password=PASSWORD)

@@ -9,7 +9,7 @@ from flask import Flask
 
 from portal import db
 from portal.app import create_app
-from portal.config import from_environment
+from portal.config.environment import from_environment
 from portal.core.ids import new_id
 from tests.application.html_checks import ValidatingClient, links, page
 from tests.cli.runner import run_command

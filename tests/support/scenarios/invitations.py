@@ -7,7 +7,10 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.members import service as members
+from portal.members.invitations import answers
+from portal.members.invitations.answers import accept_invitation
+from portal.members.invitations.service import invite_person
+from portal.members.registry.service import set_association
 from tests.conftest import make_actor
 from tests.members.conftest import ASSOCIATION, AT, PASSWORD, make_member, make_person
 
@@ -19,7 +22,7 @@ MEMBER_ROLES = [Role.viewer, Role.contributor, Role.signatory, Role.manager]
 @pytest.fixture
 def mizuki(database, inbox):
     """Set up the association and return its member Mizuki Music Publishing."""
-    db.run(members.set_association, system_actor(AT), **ASSOCIATION)
+    db.run(set_association, system_actor(AT), **ASSOCIATION)
     return make_member()
 
 
@@ -32,7 +35,7 @@ def staff():
 def invite(member, act=None, email="aya@mizuki.example", roles=MEMBER_ROLES, **more):
     values = {"name": "水城 彩", "authority": "General Counsel", "language": "ja", **more}
     return db.run(
-        members.invite_person,
+        invite_person,
         act or system_actor(AT),
         email=email,
         roles=roles,
@@ -49,7 +52,7 @@ def anonymous(at=AT):
 
 def accept(token, at=AT, **more):
     return db.run(
-        members.accept_invitation,
+        accept_invitation,
         anonymous(at),
         token=token,
         **{"name": "水城 彩", "password": PASSWORD, **more},
@@ -57,4 +60,4 @@ def accept(token, at=AT, **more):
 
 
 def read_invitation(token):
-    return db.read(members.read_invitation, anonymous(), token=token)
+    return db.read(answers.read_invitation, anonymous(), token=token)

@@ -9,7 +9,7 @@ from pathlib import Path
 from flask import Flask
 
 from portal import db
-from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation, invite_members
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.drafting.imports.reader import ImportedLetter
@@ -18,7 +18,10 @@ from portal.letters.dto import IssueView
 from portal.letters.installation import Installation
 from portal.rehearsal import scenario
 from portal.sending.drafts import create_letter
-from portal.signoffs import service as signoffs
+from portal.signoffs.countersigning.service import countersign_letter
+from portal.signoffs.dto import RoundView
+from portal.signoffs.rounds import opening
+from portal.signoffs.rounds.closing import close_round
 from tests.faults.coalition import Coalition, acting, build_coalition, open_portal
 
 
@@ -44,12 +47,12 @@ class Issuer:
             files=self.house.files,
         )
 
-    def open_round(self, letter: LetterView) -> signoffs.RoundView:
+    def open_round(self, letter: LetterView) -> RoundView:
         staff, campaign_id = self.staff, letter.campaign_id
         for signer in map(acting, self.coalition.signatories):
-            db.run(campaigns.invite_members, staff, campaign_id=campaign_id, member_ids=[signer.member_id])
+            db.run(invite_members, staff, campaign_id=campaign_id, member_ids=[signer.member_id])
             db.run(
-                campaigns.answer_invitation,
+                answer_invitation,
                 signer,
                 campaign_id=campaign_id,
                 member_id=signer.member_id,
@@ -57,16 +60,16 @@ class Issuer:
             )
         scenario.publish_working_copy(staff, letter.id, "Final.")
         deadline = staff.at + timedelta(days=7)
-        return db.run(signoffs.open_round, self.staff, letter_id=letter.id, rule="2/3", deadline=deadline)
+        return db.run(opening.open_round, self.staff, letter_id=letter.id, rule="2/3", deadline=deadline)
 
     def approve(self, letter: LetterView) -> None:
         """Collect the signatures and the countersignature."""
         round_ = self.open_round(letter)
         for signer in self.coalition.signatories:
             scenario.approve_round(acting(signer), round_.id)
-        db.run(signoffs.close_round, self.staff, round_id=round_.id)
+        db.run(close_round, self.staff, round_id=round_.id)
         digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-        db.run(signoffs.countersign_letter, acting(self.coalition.officer), round_id=round_.id, **digests)
+        db.run(countersign_letter, acting(self.coalition.officer), round_id=round_.id, **digests)
 
     def issue(self, letter: LetterView) -> IssueView:
         return scenario.seal_letter(self.staff, letter.id, self.house)

@@ -10,14 +10,14 @@ from flask_login import login_user
 from portal import db, hooks
 from portal.notifications import mailer
 from portal.signoffs import service as signoffs
+from portal.signoffs.models import Visibility
 from portal.signoffs.requests import service as requests
-from portal.signoffs.service import Visibility
 from portal.web.context import current_actor
-from portal.works import service as works
-from portal.works.service import get_latest_submission
+from portal.works.submissions.latest import get_latest_submission
 from tests.faults.clients import hidden_fields
 from tests.signoffs.requests.helpers import start_code_session
 from tests.signoffs.views.participants import set_invited
+from tests.support.stubs import replace_function
 
 EMAIL = "counsel@company.example"
 
@@ -73,7 +73,7 @@ def request_signer(site, round_id):
 @pytest.fixture
 def round_id(site, monkeypatch):
     """Open a vote at Standard assurance in which the first member is only invited and has no works."""
-    monkeypatch.setattr(works, "get_latest_submission", get_latest_submission)  # Undo the scenario's stub.
+    replace_function(monkeypatch, get_latest_submission, get_latest_submission)  # Undo the scenario's stub.
     deadline = site.scenario.staff.at + timedelta(days=20)
     vote_id = site.scenario.open(deadline=deadline, visibility=Visibility.names, requests=False).id
     set_invited(site)

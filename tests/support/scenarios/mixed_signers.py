@@ -4,14 +4,14 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.ids import new_id
-from portal.identity import service as identity
 from portal.identity.login.emailed_codes import MAX_WRONG_CODES
 from portal.identity.models import OidcIdentity, OidcProvider, Passkey, Person, Totp
+from portal.identity.people.service import create_person
 from portal.members.models import Colleague
 from portal.members.registry.membership import set_has_left
 from portal.sending.signers import Signer
-from portal.signoffs import service as signoffs
 from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.rounds.closing import cancel_round
 from tests.support.dismissal import dismiss_requests
 from tests.support.scenarios.sign_on_desk import Desk
 
@@ -25,7 +25,7 @@ def send_to_mixed_signers(office):
     desk.accept(desk.ask("Nova", email="pat@supporter.example", email_key="pat@supporter.example"))
     names = WITH_ACCOUNT + WITHOUT_ACCOUNT
     signers = [Signer(f"{name.title()} Ltd", "Pat Lee", f"pat@{name}.example") for name in names]
-    db.run(signoffs.cancel_round, staff, round_id=desk.round.id, reason="Too early.")
+    db.run(cancel_round, staff, round_id=desk.round.id, reason="Too early.")
     first = office.send(signers, rule="1")
     query = sa.select(SignatureRequest.email, SignatureRequest.member_id)
     by_email = dict(db.fetch(lambda session: session.execute(query).all()))
@@ -33,7 +33,7 @@ def send_to_mixed_signers(office):
     colleague = {"name": "Omar Diaz", "email": "omar@copied.example", "email_key": "omar@copied.example"}
     with db.transaction() as session:
         session.add(Colleague(id=new_id(), member_id=ids["copied"], title="", language="", **colleague))
-    db.run(signoffs.cancel_round, staff, round_id=first.id, reason="Still too early.")
+    db.run(cancel_round, staff, round_id=first.id, reason="Still too early.")
     view = office.send(signers, rule="1", copy_colleagues=True, message="Please sign.")
     db.run(dismiss_requests, staff, round_id=view.id, member_id=ids["revoked"])
     db.run(set_has_left, staff, member_ids=[ids["left"]], has_left=True)
@@ -43,7 +43,7 @@ def send_to_mixed_signers(office):
 
 def _change_ways_in(session, act, *, ids):
     people = {
-        name: identity.create_person(session, act, email=f"pat@{name}.example", name="Pat", language="en").id
+        name: create_person(session, act, email=f"pat@{name}.example", name="Pat", language="en").id
         for name in WITH_ACCOUNT
     }
     session.get_one(Person, people["disabled"]).disabled_at = act.at

@@ -11,9 +11,13 @@ from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.imports.reader import import_text
-from portal.identity import service as identity
-from portal.members import service as members
+from portal.identity.people.service import create_person
+from portal.members.registry.service import create_member, set_association
+from portal.members.registry.validation import MemberRow
+from portal.members.seats.service import add_seat
 from portal.sending import service as sending
+from portal.sending.drafts import create_letter
+from portal.sending.review import build_review
 from portal.sending.signers import read_signer_table
 from tests.conftest import make_actor
 from tests.signoffs.scenario import start_of_minute
@@ -40,7 +44,7 @@ class Office:
 
     def review(self, lines=LINES):
         signers = read_signer_table(lines).signers
-        return db.read(sending.build_review, self.staff, letter_id=self.letter.id, signers=signers)
+        return db.read(build_review, self.staff, letter_id=self.letter.id, signers=signers)
 
     def edit(self, old, new):
         copy = db.read(working_copy.get_working_copy, self.staff, letter_id=self.letter.id)["en"]
@@ -64,7 +68,7 @@ class Office:
 
 
 def build_office(session, act):
-    members.set_association(
+    set_association(
         session,
         act,
         names={"en": "Harbour Association"},
@@ -74,19 +78,17 @@ def build_office(session, act):
         language="en",
         settings={"assurance": "standard"},
     )
-    person = identity.create_person(session, act, email="sam@ha.example", name="Sam Lee", language="en")
-    members.add_seat(session, act, person_id=person.id, member_id=None, roles=ROLES, title={"en": "Chair"})
+    person = create_person(session, act, email="sam@ha.example", name="Sam Lee", language="en")
+    add_seat(session, act, person_id=person.id, member_id=None, roles=ROLES, title={"en": "Chair"})
     rows = (
-        members.MemberRow({"en": "Acme, Inc."}, contact_email="legal@acme.example"),
-        members.MemberRow(
-            {"en": "Delta Ltd", "ja": "株式会社デルタ"}, "デルタ", contact_email="legal@delta.example"
-        ),
-        members.MemberRow({"en": "Delta GmbH"}, contact_email="recht@delta.example"),
+        MemberRow({"en": "Acme, Inc."}, contact_email="legal@acme.example"),
+        MemberRow({"en": "Delta Ltd", "ja": "株式会社デルタ"}, "デルタ", contact_email="legal@delta.example"),
+        MemberRow({"en": "Delta GmbH"}, contact_email="recht@delta.example"),
     )
-    ids = {row.names["en"]: members.create_member(session, act, row=row).id for row in rows}
+    ids = {row.names["en"]: create_member(session, act, row=row).id for row in rows}
     staff = make_actor(*ROLES, person_id=person.id, at=act.at, person_name=person.name)
     imported = import_text(LETTER, markdown=True)
-    letter = sending.create_letter(session, staff, addressee={"names": {"en": "Ministry"}}, imported=imported)
+    letter = create_letter(session, staff, addressee={"names": {"en": "Ministry"}}, imported=imported)
     return Office(staff, ids, letter)
 
 

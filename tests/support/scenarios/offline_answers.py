@@ -10,10 +10,11 @@ from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.members import service as members
-from portal.signoffs import service as signoffs
+from portal.members.seats.authority import EvidenceUpload
+from portal.members.seats.service import add_seat
 from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
+from portal.signoffs.tally import current_signoffs
 from tests.conftest import make_actor
 from tests.members.conftest import make_person
 from tests.signoffs.scenario import AT
@@ -43,7 +44,7 @@ def voting(scenario):
 
 def add_user(name, member_id=None, roles=(Role.case_manager,), person_id=None):
     person_id = person_id or make_person(f"{new_id()}@example.example", name).id
-    db.run(members.add_seat, system_actor(AT), person_id=person_id, member_id=member_id, roles=roles)
+    db.run(add_seat, system_actor(AT), person_id=person_id, member_id=member_id, roles=roles)
     return make_actor(*roles, person_id=person_id, person_name=name, member_id=member_id, at=LATER)
 
 
@@ -54,7 +55,7 @@ def record_answer(scenario, member=0, decision="approve", *, act=None, **more):
             "Hanako Yamada", "Head of Legal", Channel.telephone, AT + timedelta(hours=1)
         ),
         "shown": scenario.shown(member_id),
-        "uploads": [members.EvidenceUpload("note.pdf", PDF)],
+        "uploads": [EvidenceUpload("note.pdf", PDF)],
         "files": scenario.files,
         "key": new_id(),
         "consents": {"text": True, "mandate": True, "listing": "withheld"},
@@ -78,4 +79,4 @@ def confirm(scenario, entry, act=None):
 
 
 def get_current_signoffs(scenario):
-    return db.read(lambda s, _a: signoffs.current_signoffs(s, scenario.round.id, LATER), scenario.staff)
+    return db.read(lambda s, _a: current_signoffs(s, scenario.round.id, LATER), scenario.staff)

@@ -4,9 +4,10 @@ from dataclasses import replace
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.identity import service as identity
+from portal.identity.people.service import edit_account
 from portal.jobs.registry import JobRegistry, Lane
-from portal.members import service as members
+from portal.members.registry.service import edit_member, load_member
+from portal.members.registry.validation import member_row
 from portal.signoffs.jobs import register_jobs
 
 
@@ -18,14 +19,14 @@ def run_jobs(at):
 
 def rename_company(scenario, index, name, at=None):
     act = system_actor(at or scenario.staff.at)
-    member = db.fetch(members.load_member, scenario.member_ids[index])
-    row = members.member_row({"name_en": name, "country": "NL"}, weight=1)
-    db.run(members.edit_member, act, member_id=member.id, row=row, shown=member.digest)
+    member = db.fetch(load_member, scenario.member_ids[index])
+    row = member_row({"name_en": name, "country": "NL"}, weight=1)
+    db.run(edit_member, act, member_id=member.id, row=row, shown=member.digest)
     run_jobs(act.at)
 
 
 def rename_signer(scenario, index, name):
     member_id = scenario.member_ids[index]
     act = scenario.signatories[member_id] = replace(scenario.signatories[member_id], person_name=name)
-    db.run(identity.edit_account, act, name=name, language="en")
+    db.run(edit_account, act, name=name, language="en")
     run_jobs(act.at)

@@ -13,15 +13,15 @@ from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting.imports.reader import import_text
 from portal.jobs.models import Job
-from portal.members import service as members
 from portal.members.invitations.contacts import invite_contacts
 from portal.members.people import service as people
 from portal.members.people.colleagues import CompanyPerson, get_person_entry_id
 from portal.members.people.replacement import SIGNER_REPLACED_JOB
-from portal.sending import service as sending
+from portal.members.seats.service import grant_roles, list_person_seats
+from portal.sending.drafts import create_letter, save_signers
 from portal.sending.signers import Signer
 from portal.signoffs import jobs
-from portal.signoffs import service as signoffs
+from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.receipts.document import DisplayedDigests
 from tests.conftest import make_actor
 from tests.signoffs.requests.helpers import client_with, configure, read_secret
@@ -64,16 +64,16 @@ class Replacement:
     def join(self, *other_roles, token=None):
         self.user = accept_as_invitee(token or self.invitation, KANA.email, datetime.now(UTC))
         roles = [Role.signatory, *other_roles]
-        db.run(members.grant_roles, self.staff, seat_id=self.user.seat_id, roles=roles)
+        db.run(grant_roles, self.staff, seat_id=self.user.seat_id, roles=roles)
 
     def get_roles(self):
         """Return Kana's roles, or None if the account was removed."""
-        seats = db.fetch(members.list_person_seats, self.user.person_id)
+        seats = db.fetch(list_person_seats, self.user.person_id)
         return seats[0].granted if seats else None
 
     def send(self, person=KANA, company=ACME):
         text, addressee = import_text(LETTER, markdown=True), {"names": {"en": "Ministry"}}
-        letter = db.run(sending.create_letter, self.staff, addressee=addressee, imported=text)
+        letter = db.run(create_letter, self.staff, addressee=addressee, imported=text)
         signer = Signer(company, person.name, person.email, self.office.members[company])
         return replace(self.office, letter=letter).send([signer], appoint=())
 
@@ -82,7 +82,7 @@ class Replacement:
         kana = make_actor(Role.signatory, at=datetime.now(UTC) + timedelta(seconds=1), **identity)
         shown = DisplayedDigests(view.revision_digest, None, view.consent_digest, view.frame_digest)
         answer = {"decision": "approve", "consents": CONSENTS, "shown": shown, "key": new_id()}
-        return db.run(signoffs.submit_signoff, kana, round_id=view.id, **answer)
+        return db.run(submit_signoff, kana, round_id=view.id, **answer)
 
     def fill(self, response, field="email", **entries):
         self.page, self.entries = response, entries
@@ -125,7 +125,7 @@ class Replacement:
 
     def open_review(self):
         letter_id, signer = self.office.letter.id, Signer(ACME, RIN.name, RIN.email, self.member_id)
-        db.run(sending.save_signers, self.staff, letter_id=letter_id, signers=[signer])
+        db.run(save_signers, self.staff, letter_id=letter_id, signers=[signer])
         self.fill(self.client.get(f"/drafts/{letter_id}/review"), "seen", appoint=self.member_id, send="1")
 
     def open_import(self):

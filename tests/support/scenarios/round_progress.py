@@ -4,9 +4,9 @@ from datetime import timedelta
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds import progress
+from portal.signoffs.rounds.closing import close_due_rounds
 from tests.signoffs.scenario import AT
 
 MAJORITY_OF_ANSWERS = {"kind": "share", "more_than": "1/2", "of": "answered", "by": "members"}
@@ -29,5 +29,5 @@ def send_for_signature(scenario, rule="2/3"):
 def run_worker(scenario):
     act = system_actor(AT)
     progress.report_milestones(act)
-    signoffs.close_due_rounds(act)
+    close_due_rounds(act)
     return scenario.now().state

@@ -9,7 +9,7 @@ import lxml.html
 from portal import db
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
-from portal.drafting.discussion import proposals
+from portal.drafting.discussion import proposal_queries
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
 from tests.application.small_app import client_of
@@ -92,7 +92,7 @@ class SharedDraft:
         return self.companies[company].post(url, data=values | {"take": selected}, follow_redirects=True)
 
     def list_proposals(self):
-        return db.read(proposals.list_proposals, self.scenario.staff, revision_id=self.revision.id)
+        return db.read(proposal_queries.list_proposals, self.scenario.staff, revision_id=self.revision.id)
 
     def publish(self):
         arguments = {"letter_id": self.id, "versions": {"en": self._load_copy().version}, "note": "Revised."}

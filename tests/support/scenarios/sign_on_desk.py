@@ -10,7 +10,8 @@ from portal.notifications.delivery import deliver_due
 from portal.notifications.inbox import read_inbox_message
 from portal.rehearsal import scenario
 from portal.sending.sign_on import queue, review
-from portal.signoffs import service as signoffs
+from portal.signoffs.countersigning.service import countersign_letter
+from portal.signoffs.rounds.closing import cancel_round, close_round
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.models import SignOnRequest
 from tests.support.sessions import client_for
@@ -62,7 +63,7 @@ class Desk:
 
     def close(self):
         self.answer_for_acme(*self.ask("Acme"))
-        db.run(signoffs.close_round, self.staff, round_id=self.round.id)
+        db.run(close_round, self.staff, round_id=self.round.id)
 
     def issue(self, app):
         self.close()
@@ -70,11 +71,11 @@ class Desk:
 
     def seal(self, app, view):
         digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
-        db.run(signoffs.countersign_letter, self.staff, round_id=view.id, **digests)
+        db.run(countersign_letter, self.staff, round_id=view.id, **digests)
         scenario.seal_letter(self.staff, view.letter_id, app.extensions["rensho-house"])
 
     def resend(self, *edits):
-        db.run(signoffs.cancel_round, self.staff, round_id=self.round.id, reason="Too early.")
+        db.run(cancel_round, self.staff, round_id=self.round.id, reason="Too early.")
         for old, new in edits:
             self.office.edit(old, new)
         self.round = self.office.send(rule="1", note="Reworded." if edits else "")

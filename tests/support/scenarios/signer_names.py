@@ -10,7 +10,8 @@ from portal import db
 from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.letters.issuance import snapshot
 from portal.letters.preflight.service import check_round
-from portal.members import service as members
+from portal.members.registry.service import edit_member, load_member
+from portal.members.registry.validation import MemberRow
 from portal.signoffs.rounds.freezing import preview_issuance
 from tests.sending.link_visitor import JANE, Visitor
 from tests.support.scenarios.office import LINES
@@ -27,13 +28,13 @@ class SignerNames:
     def __init__(self, app, office):
         self.app, self.office, self.member_id = app, office, office.members[ACME]
         member = self.get_member()
-        row = replace(members.MemberRow.from_view(member), contact_email=JANE, contact_name="Jane Smith")
-        db.run(members.edit_member, office.staff, member_id=member.id, row=row, shown=member.digest)
+        row = replace(MemberRow.from_view(member), contact_email=JANE, contact_name="Jane Smith")
+        db.run(edit_member, office.staff, member_id=member.id, row=row, shown=member.digest)
         self.round = office.send(letter_options=LetterOptions(signatories=SignatoryStyle.signers))
         self.name_path = f"/rounds/{self.round.id}/name"
 
     def get_member(self):
-        return db.fetch(members.load_member, self.member_id)
+        return db.fetch(load_member, self.member_id)
 
     def run_jobs(self):
         run_jobs(datetime.now(UTC))

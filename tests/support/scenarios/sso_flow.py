@@ -7,7 +7,9 @@ import pytest
 from portal import db
 from portal.core.actor import Factor, FactorKind, system_actor
 from portal.core.ids import new_id
-from portal.identity import service as identity
+from portal.identity import sessions
+from portal.identity.people.service import create_person
+from portal.identity.sso.providers import build_sso_config
 from tests.application.rows import insert
 from tests.identity.pages import Browser, small_app
 from tests.identity.sso.world import SsoWorld
@@ -21,7 +23,7 @@ def world(database, server, setup, tmp_path) -> SsoWorld:
     app = small_app(tmp_path, base_url="http://localhost:8000")
     restore_step_up(app)
     settings = app.extensions["rensho-settings"]
-    scenario = SsoWorld(server, identity.build_sso_config(settings)).fill()
+    scenario = SsoWorld(server, build_sso_config(settings)).fill()
     scenario.app = app  # type: ignore[attr-defined]
     return scenario
 
@@ -37,7 +39,7 @@ def signed_in(world: SsoWorld, person_id: str, seat: str | None = None) -> Brows
         from portal.identity.people import passwords
 
         session.get_one(Person, person_id).password_hash = passwords.hash_password(PASSWORD)
-        return identity.open_session(session, act, person_id=person_id, factors=factors, seat_id=seat)
+        return sessions.open_session(session, act, person_id=person_id, factors=factors, seat_id=seat)
 
     grant = db.run(open_session, act)
     with browser.client.session_transaction() as cookie:
@@ -49,9 +51,7 @@ def administrator(world: SsoWorld) -> Browser:
     """Create an administrator and return a browser in which she is signed in."""
 
     def create_staff(session, act):
-        person = identity.create_person(
-            session, act, email="sakura@association.example", name="Sakura", language="en"
-        )
+        person = create_person(session, act, email="sakura@association.example", name="Sakura", language="en")
         roles = ["administrator", "case_manager"]
         return person.id, insert(
             session, "seat", id=new_id(), person_id=person.id, member_id=None, roles=roles

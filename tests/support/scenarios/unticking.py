@@ -6,7 +6,7 @@ from werkzeug.datastructures import MultiDict
 from portal import db
 from portal.sending import service as sending
 from portal.sending.signers import read_signer_table
-from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from tests.identity.pages import small_app
 from tests.signoffs.rounds.review_form import read_review_form
 from tests.support.scenarios.office import LINES, restore_office
@@ -52,11 +52,11 @@ class Unticking:
 
     @property
     def round(self):
-        return db.fetch(signoffs.list_letter_rounds, self.letter_id)[0]
+        return db.fetch(list_letter_rounds, self.letter_id)[0]
 
     @property
     def roll(self):
-        return {line.member_id for line in db.fetch(signoffs.get_roll, self.round.id)}
+        return {line.member_id for line in db.fetch(get_roll, self.round.id)}
 
     def list_emails(self, address="jane@acme.example"):
         return self.office.column(f"SELECT template FROM message WHERE recipient = '{address}' ORDER BY id")

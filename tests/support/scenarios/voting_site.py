@@ -6,9 +6,10 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from portal import db
-from portal.campaigns.service import list_participants
+from portal.campaigns.participation import list_participants
 from portal.sending.review import build_review, check_review
-from portal.signoffs.service import RoundTerms, Visibility
+from portal.signoffs.models import Visibility
+from portal.signoffs.rounds.terms import RoundTerms
 from tests.application.html_checks import ValidatingClient
 from tests.identity.pages import small_app
 from tests.signoffs.scenario import DEADLINE, start_of_minute

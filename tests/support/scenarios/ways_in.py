@@ -11,10 +11,10 @@ import time_machine
 from portal import db
 from portal.core.actor import StepUpProof
 from portal.drafting.imports.reader import import_text
-from portal.identity import service as identity
-from portal.identity.sso import discovery
-from portal.members import service as members
-from portal.sending.service import create_letter
+from portal.identity.sso import discovery, providers
+from portal.identity.sso.providers import build_sso_config
+from portal.members.invitations.service import invite_person
+from portal.sending.drafts import create_letter
 from tests.application.html_checks import ValidatingClient
 from tests.identity.sso.mock_provider import CLIENT, SECRET, ProviderFaults, run_mock_provider
 from tests.sending.link_visitor import JANE, Visitor, find_last
@@ -146,16 +146,16 @@ class Company:
     def invite(self, address, role, name="Jane Smith"):
         """Send an invitation by itself, and return the invitee on its page."""
         details = {"email": address, "name": name, "roles": [role], "authority": "Director"}
-        db.run(members.invite_person, self.staff, member_id=self.id, **details)
+        db.run(invite_person, self.staff, member_id=self.id, **details)
         return self.browse_as(address).open(find_last(address, r"/invitation/[\w-]+"))
 
     def add_provider(self, max_age=timedelta(hours=12)):
         discovery._cache.clear()
         self.provider_id = db.run(
-            identity.add_provider,
+            providers.add_provider,
             self.staff,
             member_id=self.id,
-            setup=identity.build_sso_config(self.app.extensions["rensho-settings"]),
+            setup=build_sso_config(self.app.extensions["rensho-settings"]),
             name="Acme",
             issuer=self.server.issuer,
             client_id=CLIENT,
@@ -165,7 +165,7 @@ class Company:
         ).id
 
     def disable_provider(self):
-        db.run(identity.disable_provider, self.staff, provider_id=self.provider_id)
+        db.run(providers.disable_provider, self.staff, provider_id=self.provider_id)
 
     def count(self, rows):
         return self.office.column(f"SELECT count(*) FROM {rows}")[0]

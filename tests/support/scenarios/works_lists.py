@@ -7,12 +7,12 @@ import pytest
 from portal import db
 from portal.jobs.registry import JobRegistry, Lane
 from portal.letters.issuance.snapshot import build_reviewed_record
-from portal.signoffs import jobs
-from portal.signoffs import service as signoffs
+from portal.signoffs import jobs, tally
 from portal.signoffs.rounds.freezing import preview_issuance
-from portal.works import service as works
-from portal.works.lists.service import reopen_list
-from portal.works.service import WorkKind, WorkRow
+from portal.works.claims.service import mark_joint
+from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.lists.service import reopen_list, replace_rows
+from portal.works.submissions.service import submit_list
 from tests.application.html_checks import ValidatingClient
 from tests.identity.pages import small_app
 from tests.letters.world import open_test_installation
@@ -68,13 +68,13 @@ def run_as(scenario, member, use_case, **arguments):
 
 def edit(scenario, member, *rows):
     run_as(scenario, member, reopen_list)
-    run_as(scenario, member, works.replace_rows, rows=rows)
+    run_as(scenario, member, replace_rows, rows=rows)
 
 
 def submit(scenario, member, *rows):
     edit(scenario, member, *rows)
     scenario.submissions[scenario.member_ids[member]] = run_as(
-        scenario, member, works.submit_list, consent="public"
+        scenario, member, submit_list, consent="public"
     )
 
 
@@ -87,13 +87,11 @@ def share(scenario, row):
     for member in (0, 1):
         submit(scenario, member, row)
     for member in (0, 1):
-        run_as(scenario, member, works.mark_joint, keys=list_claim_keys(scenario, member))
+        run_as(scenario, member, mark_joint, keys=list_claim_keys(scenario, member))
 
 
 def get_verdict(scenario):
-    return db.read(
-        lambda session, act: signoffs.get_verdict(session, scenario.round.id, act.at), scenario.staff
-    )
+    return db.read(lambda session, act: tally.get_verdict(session, scenario.round.id, act.at), scenario.staff)
 
 
 def run_jobs(scenario):

@@ -3,7 +3,8 @@
 import pytest
 
 from portal.table_imports.spreadsheets import csv_reader
-from portal.table_imports.spreadsheets.reader import ReadError, ReadOptions, open_table, open_text
+from portal.table_imports.spreadsheets.reader import open_table, open_text
+from portal.table_imports.spreadsheets.table import ReadError, ReadOptions
 
 
 def read(text):

@@ -3,7 +3,8 @@
 import pytest
 
 from portal.table_imports.spreadsheets.encodings import ENCODING_LABELS, decode_text
-from portal.table_imports.spreadsheets.reader import ReadError, ReadOptions, open_table
+from portal.table_imports.spreadsheets.reader import open_table
+from portal.table_imports.spreadsheets.table import ReadError, ReadOptions
 
 
 def as_list(*titles):

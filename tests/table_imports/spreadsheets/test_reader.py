@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from portal.table_imports.spreadsheets.encodings import decode_text
-from portal.table_imports.spreadsheets.reader import ReadOptions, open_table
+from portal.table_imports.spreadsheets.reader import open_table
 from portal.table_imports.spreadsheets.sandbox.protocol import ROWS_PER_BLOCK, choose_sheet
 from portal.table_imports.spreadsheets.sandbox.safe_zip import (
     WorkbookRejectedError,
@@ -18,6 +18,7 @@ from portal.table_imports.spreadsheets.sandbox.safe_zip import (
     repack_zip,
 )
 from portal.table_imports.spreadsheets.sandbox.sheet_bounds import SheetExtent
+from portal.table_imports.spreadsheets.table import ReadOptions
 from tests.works.workbooks import (
     build_ods,
     build_raw_xlsx,

@@ -14,7 +14,7 @@ from portal.table_imports.tables.choices import ImportChoices
 from portal.table_imports.tables.values.numbers import expand_exponent, parse_share
 from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.formats.error_report import write_error_report
-from portal.works.formats.spreadsheet import RowProblem
+from portal.works.formats.row_validation import RowProblem
 from tests.support.mapped_tables import read_table
 from tests.works.workbooks import build_xlsx
 

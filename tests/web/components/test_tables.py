@@ -12,11 +12,14 @@ from hypothesis import strategies as st
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.participation import answer_invitation, invite_members
 from portal.core.actor import system_actor
 from portal.core.i18n.messages import LANGUAGES
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.members import service as members
+from portal.members.registry.service import create_member, list_members
+from portal.members.registry.spreadsheet import read_members_csv
+from portal.members.registry.validation import member_row
 from portal.web.components import tables
 from portal.web.components.tables import (
     TableColumn,
@@ -151,7 +154,7 @@ NAMES = (
 
 def create_members(names=NAMES):
     for n, (ja, kana, en, country) in enumerate(names):
-        row = members.member_row(
+        row = member_row(
             {
                 "name_ja": ja,
                 "name_kana": kana,
@@ -162,7 +165,7 @@ def create_members(names=NAMES):
             },
             weight=n + 1,
         )
-        db.run(members.create_member, system_actor(datetime.now(UTC)), row=row)
+        db.run(create_member, system_actor(datetime.now(UTC)), row=row)
 
 
 def sort_by_position(html: str, *names: str) -> list[str]:
@@ -244,7 +247,7 @@ def test_member_list_is_filtered_paginated_and_selectable(app, staff):
 
 def test_signer_filter_counts_only_verified_signers(app, staff):
     create_members(NAMES[:1])
-    (member,) = db.read(members.list_members, staff)
+    (member,) = db.read(list_members, staff)
     act = make_actor(Role.signatory, member_id=member.id)
     db.run(lambda s, _a: insert(s, "person", id=act.person_id, name="署名 花子"), act)
     client_with_new_seat(app, act)
@@ -257,13 +260,13 @@ def test_signer_filter_counts_only_verified_signers(app, staff):
 def test_member_csv_export_honours_selection_and_can_be_reimported(app, staff):
     create_members((*NAMES, ("=危険社", "キケン", "=1+1 Inc.", "JP")))
     client = client_with_new_seat(app, staff)
-    views = db.read(members.list_members, staff)
-    full_export = members.read_members_csv(client.get("/members.csv").data)
+    views = db.read(list_members, staff)
+    full_export = read_members_csv(client.get("/members.csv").data)
     assert full_export.problems == ()
     assert {row.names["en"] for row in full_export.rows} >= {"Zeta Inc.", "Midori Co.", "Alpha Ltd"}
     assert "'=1+1 Inc." in client.get("/members.csv").text
     french = next(view for view in views if view.country == "FR")
-    selection = members.read_members_csv(client.get(f"/members.csv?member={french.id}&member=nonsense").data)
+    selection = read_members_csv(client.get(f"/members.csv?member={french.id}&member=nonsense").data)
     assert [row.slug for row in selection.rows] == [french.slug]
     assert client.get("/members.csv?country=FR").text.count("\n") == 2
     assert client.get("/members.csv").headers["Content-Disposition"] == 'attachment; filename="members.csv"'
@@ -274,11 +277,11 @@ def test_campaign_board_is_sorted_and_filtered(app, staff):
     campaign = db.run(
         campaigns.create_campaign, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
     )
-    views = db.read(members.list_members, staff)
-    db.run(campaigns.invite_members, staff, campaign_id=campaign.id, member_ids=[view.id for view in views])
+    views = db.read(list_members, staff)
+    db.run(invite_members, staff, campaign_id=campaign.id, member_ids=[view.id for view in views])
     french_id = next(view.id for view in views if view.country == "FR")
     db.run(
-        campaigns.answer_invitation,
+        answer_invitation,
         system_actor(datetime.now(UTC)),
         campaign_id=campaign.id,
         member_id=french_id,
@@ -426,11 +429,11 @@ def test_query_count_of_table_pages_is_independent_of_row_count(app, staff):
 
     def add_members(first: int, last: int) -> None:
         create_members(tuple((f"第{n}社", "ダイ", f"Company {n} Inc.", "JP") for n in range(first, last)))
-        ids = [view.id for view in db.read(members.list_members, staff)]
-        db.run(campaigns.invite_members, staff, campaign_id=campaign.id, member_ids=ids)
+        ids = [view.id for view in db.read(list_members, staff)]
+        db.run(invite_members, staff, campaign_id=campaign.id, member_ids=ids)
         for member_id in ids[first:]:
             db.run(
-                campaigns.answer_invitation,
+                answer_invitation,
                 system_actor(datetime.now(UTC)),
                 campaign_id=campaign.id,
                 member_id=member_id,

@@ -10,7 +10,7 @@ from jinja2 import DictLoader, Environment
 from jinja2.filters import FILTERS
 from jinja2.tests import TESTS
 
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.web.jinja import cache
 from portal.web.jinja.cache import TemplateCache
 

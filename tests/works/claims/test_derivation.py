@@ -9,14 +9,15 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.ids import new_id
-from portal.works import service as works
 from portal.works.claim_rules import NOT_OURS, ClaimAnswer
 from portal.works.claims import decisions, derivation, open_count, service
+from portal.works.claims.emails import ask_claimants, find_askable_claims
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import WorkRow
 from portal.works.lists.service import reopen_list
 from portal.works.member_merge import move_member
-from portal.works.models import ClaimDecision
+from portal.works.models import ClaimDecision, ListState
+from portal.works.submissions.latest import get_latest_submissions
 from tests.application.rows import insert
 from tests.bench.query_counter import count_queries
 from tests.conftest import make_actor
@@ -66,8 +67,8 @@ def derive_from_whole_campaign(session, campaign_id, member_id, submission_id=No
     }
     current = {
         key: submission.id
-        for key, submission in works.get_latest_submissions(session, campaign_id).items()
-        if key in joined and submission.state is not works.ListState.returned
+        for key, submission in get_latest_submissions(session, campaign_id).items()
+        if key in joined and submission.state is not ListState.returned
     }
     assert current == derivation.get_current_submission_ids(session, campaign_id)
     return derivation.derive_claims(
@@ -91,7 +92,7 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
         for claim in own_claims(scenario, act):
             choice = rng.choice([None, NOT_OURS, ClaimAnswer(True), ClaimAnswer(True, Fraction(2, 3))])
             if choice:
-                db.run(works.answer_claims, act, **scenario.scope(act), keys=[claim.key], answer=choice)
+                db.run(service.answer_claims, act, **scenario.scope(act), keys=[claim.key], answer=choice)
 
     def settle(_act):
         keys = [
@@ -100,7 +101,7 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
             if c.claimant_ids and rng.random() < 0.4
         ]
         db.run(
-            works.settle_claims,
+            service.settle_claims,
             scenario.staff,
             campaign_id=scenario.campaign_id,
             reason="Credits.",
@@ -142,8 +143,8 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
     def observe():
         return (
             [own_claims(scenario, act) for act in all_actors],
-            [read(scenario, works.count_open_claims, act.member_id) for act in all_actors],
-            [read(scenario, works.find_unowned_works, s.member_id, s.id) for s in submissions],
+            [read(scenario, service.count_open_claims, act.member_id) for act in all_actors],
+            [read(scenario, service.find_unowned_works, s.member_id, s.id) for s in submissions],
         )
 
     all_actors = list(actors)
@@ -151,8 +152,8 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
         submit(act)
     signed = {submission.member_id: submission.id for submission in submissions}
     answer(actors[0])
-    basis = read(scenario, works.capture_schedule_basis, signed)
-    frozen = read(scenario, works.build_works_schedule, signed, basis)
+    basis = read(scenario, service.capture_schedule_basis, signed)
+    frozen = read(scenario, service.build_works_schedule, signed, basis)
     steps = [
         *[answer] * 4,
         as_old_release(answer),
@@ -171,22 +172,22 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
             patch.setattr(service, "derive_member_claims", derive_from_whole_campaign)
             assert observed == observe()
         unsettled = sum(not c.is_resolved for c in read(scenario, service.derive_current_claims).claims)
-        assert read(scenario, works.count_open_claims) == unsettled  # The stored count predates this step.
+        assert read(scenario, service.count_open_claims) == unsettled  # The stored count predates this step.
         open_count.refresh_claim_counts(scenario.staff)
         with count_queries() as queries:
-            assert read(scenario, works.count_open_claims) == unsettled
+            assert read(scenario, service.count_open_claims) == unsettled
         assert queries.statements == 1
     assert any(observed[0])
-    assert read(scenario, works.build_works_schedule, signed, basis) == frozen
+    assert read(scenario, service.build_works_schedule, signed, basis) == frozen
 
 
 def test_cached_claim_count_is_invalidated_by_list_decision_or_release(scenario, monkeypatch):
     def check(expected):
         assert db.read(open_count.list_outdated_campaigns, scenario.staff) == [scenario.campaign_id]
-        assert read(scenario, works.count_open_claims) == expected
+        assert read(scenario, service.count_open_claims) == expected
         open_count.refresh_claim_counts(scenario.staff)
         assert db.read(open_count.list_outdated_campaigns, scenario.staff) == []
-        assert read(scenario, works.count_open_claims) == expected
+        assert read(scenario, service.count_open_claims) == expected
 
     scenario.submit_works(scenario.one, WorkRow("Mist"), WorkRow("Fog"))
     assert db.read(open_count.list_outdated_campaigns, scenario.staff) == []
@@ -194,7 +195,7 @@ def test_cached_claim_count_is_invalidated_by_list_decision_or_release(scenario,
     check(1)
     scenario.submit_works(add_member(scenario), WorkRow("Fog"))
     check(2)
-    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits.")
+    db.run(service.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits.")
     check(0)
     monkeypatch.setattr(open_count, "__version__", "next")
     check(0)
@@ -245,22 +246,22 @@ def test_the_cost_of_a_members_claims_does_not_grow_with_other_works(database, m
         scenario.submit_works(scenario.other, *our_works, *other_works)
         for act in [add_member(scenario) for _ in range(size)]:
             scenario.submit_works(act, *other_works)
-        db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits.")
+        db.run(service.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits.")
         scenario.submit_works(
             scenario.one, *our_works, *(WorkRow(f"Unshared {size} {n}") for n in range(size * 50))
         )
         keys = [claim.key for claim in own_claims(scenario, scenario.other)]
-        db.run(works.mark_joint, scenario.other, **scenario.scope(scenario.other), keys=keys)
+        db.run(service.mark_joint, scenario.other, **scenario.scope(scenario.other), keys=keys)
         db.run(
-            works.ask_claimants,
+            ask_claimants,
             scenario.staff,
             campaign_id=scenario.campaign_id,
-            keys=db.fetch(works.find_askable_claims, scenario.campaign_id),
+            keys=db.fetch(find_askable_claims, scenario.campaign_id),
         )
         with count_sqlite_steps() as steps, count_queries() as queries:
-            assert read(scenario, works.count_open_claims, scenario.one.member_id) == 3
+            assert read(scenario, service.count_open_claims, scenario.one.member_id) == 3
             keys = [claim.key for claim in own_claims(scenario, scenario.one)]
-            assert db.run(works.mark_joint, scenario.one, **scenario.scope(scenario.one), keys=keys) == 3
+            assert db.run(service.mark_joint, scenario.one, **scenario.scope(scenario.one), keys=keys) == 3
         return queries, len(steps)
 
     (few, few_steps), (many, many_steps) = measure(1), measure(8)

@@ -12,12 +12,29 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.errors import Conflict, NotFound, StaleDataError, ValidationError
-from portal.works import service as works
 from portal.works.claim_rules import DIFFERENT_WORKS, NOT_OURS, ClaimAnswer, ClaimState, MemberClaimStatus
+from portal.works.claims import emails as claims_emails
+from portal.works.claims import service as claims_service
+from portal.works.claims.emails import find_askable_claims, notify_new_claims
+from portal.works.claims.restrictions import ScheduleBasis
+from portal.works.claims.service import (
+    build_works_schedule,
+    capture_schedule_basis,
+    count_open_claims,
+    find_unowned_works,
+    list_unsettled_claims,
+    list_visible_claims,
+    list_work_claims,
+    mark_joint,
+    settle_claims,
+)
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import CoOwner, WorkKind, WorkListing, WorkRight, WorkRow
 from portal.works.formats.spreadsheet import read_works_file
-from portal.works.submissions.service import key_hash
+from portal.works.lists.service import replace_rows
+from portal.works.submissions.latest import get_latest_submission
+from portal.works.submissions.review import return_submission
+from portal.works.submissions.service import key_hash, load_submission_rows, submit_list
 from tests.application.rows import insert
 from tests.application.small_app import client_with_new_seat, submit
 from tests.support.matches import list_matches
@@ -33,15 +50,13 @@ def scenario(database) -> WorksScenario:
 
 
 def ask_claimants(scenario):
-    keys = db.fetch(works.find_askable_claims, scenario.campaign_id)
-    return db.run(works.ask_claimants, scenario.staff, campaign_id=scenario.campaign_id, keys=keys)
+    keys = db.fetch(find_askable_claims, scenario.campaign_id)
+    return db.run(claims_emails.ask_claimants, scenario.staff, campaign_id=scenario.campaign_id, keys=keys)
 
 
 def capture_earlier_basis(scenario, submission_ids):
     """Return the basis of a round before layout 9."""
-    return replace(
-        db.fetch(works.capture_schedule_basis, scenario.campaign_id, submission_ids), is_as_signed=False
-    )
+    return replace(db.fetch(capture_schedule_basis, scenario.campaign_id, submission_ids), is_as_signed=False)
 
 
 # --- shared works ---------------------------------------------------------------------------------
@@ -49,10 +64,10 @@ def capture_earlier_basis(scenario, submission_ids):
 
 def schedule(scenario, *acts):
     return db.read(
-        lambda s, _a: works.build_works_schedule(
+        lambda s, _a: build_works_schedule(
             s,
             scenario.campaign_id,
-            {a.member_id: works.get_latest_submission(s, scenario.campaign_id, a.member_id).id for a in acts},
+            {a.member_id: get_latest_submission(s, scenario.campaign_id, a.member_id).id for a in acts},
         ),
         scenario.staff,
     )
@@ -60,7 +75,7 @@ def schedule(scenario, *acts):
 
 def open_claims(scenario, act=None):
     return db.read(
-        lambda s, _a: works.count_open_claims(s, scenario.campaign_id, act and act.member_id), scenario.staff
+        lambda s, _a: count_open_claims(s, scenario.campaign_id, act and act.member_id), scenario.staff
     )
 
 
@@ -91,7 +106,7 @@ def test_shared_work_is_merged_only_after_both_members_confirm(scenario):
     (own_claim,) = db.read(list_matches, scenario.one, **scenario.scope(scenario.one))
     assert own_claim.rows[scenario.one.member_id] == replace(MIST, consent=WorkListing.public)
     assert claims_by_title(scenario, scenario.one) == {}  # The other member has not made its entry public.
-    db.run(works.mark_joint, scenario.one, **scenario.scope(scenario.one), keys=[own_claim.key])
+    db.run(mark_joint, scenario.one, **scenario.scope(scenario.one), keys=[own_claim.key])
     assert (
         open_claims(scenario),
         open_claims(scenario, scenario.one),
@@ -99,7 +114,7 @@ def test_shared_work_is_merged_only_after_both_members_confirm(scenario):
     ) == (1, 0, 0)
     assert len(schedule(scenario, scenario.one, scenario.other)) == 4
     db.run(
-        works.mark_joint,
+        mark_joint,
         scenario.other,
         **scenario.scope(scenario.other),
         keys=[own_claim.key, own_claim.key],
@@ -114,7 +129,7 @@ def test_shared_work_is_merged_only_after_both_members_confirm(scenario):
         scenario.other.member_id,
         scenario.one.member_id,
     )
-    (claim,) = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
+    (claim,) = db.read(list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
     assert claim.is_resolved
     assert all(item.ours for item in claim.answers.values())
 
@@ -125,12 +140,10 @@ def test_title_matches_keep_their_own_consent_except_in_a_basis_from_an_earlier_
         for act, consent in ((scenario.one, "public"), (scenario.other, "withheld"))
     }
     answer_claims(scenario, scenario.one, DIFFERENT_WORKS)
-    stored = db.fetch(works.capture_schedule_basis, scenario.campaign_id, ids).as_json()
+    stored = db.fetch(capture_schedule_basis, scenario.campaign_id, ids).as_json()
 
     def build():
-        return db.fetch(
-            works.build_works_schedule, scenario.campaign_id, ids, works.ScheduleBasis.from_json(stored)
-        )
+        return db.fetch(build_works_schedule, scenario.campaign_id, ids, ScheduleBasis.from_json(stored))
 
     assert [(row.owners, row.consent) for row in build()] == [
         ((scenario.one.member_id,), WorkListing.public),
@@ -149,9 +162,7 @@ def test_earlier_round_keeps_a_title_match_while_others_share_a_url(scenario):
     }
     ids[scenario.asked.member_id] = scenario.submit_works(scenario.asked, MIST).id
     answer_claims(scenario, scenario.one, ClaimAnswer(ours=True))
-    rows = db.fetch(
-        works.build_works_schedule, scenario.campaign_id, ids, capture_earlier_basis(scenario, ids)
-    )
+    rows = db.fetch(build_works_schedule, scenario.campaign_id, ids, capture_earlier_basis(scenario, ids))
     assert [row.owners for row in rows] == [(scenario.asked.member_id,)]
 
 
@@ -186,7 +197,7 @@ def test_different_works_need_every_claimant_and_lapse_when_a_row_changes(app):
     assert open_claims(scenario) == 0
     assert [row.owners for row in schedule(scenario, *acts)] == [(act.member_id,) for act in acts]
     db.run(
-        works.return_submission,
+        return_submission,
         scenario.staff,
         **scenario.scope(scenario.other),
         submission_id=submission.id,
@@ -210,9 +221,9 @@ def test_doubtful_claim_waits_for_staff_although_all_answer_jointly_owned(scenar
         scenario.submit_works(act, WorkRow(title, identifiers=barcode))
     for act in acts:
         (claim,) = db.read(list_matches, act, **scenario.scope(act))
-        db.run(works.mark_joint, act, **scenario.scope(act), keys=[claim.key])
+        db.run(mark_joint, act, **scenario.scope(act), keys=[claim.key])
     assert (open_claims(scenario), len(schedule(scenario, *acts))) == (1, 2)
-    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Retitled.")
+    db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Retitled.")
     assert [len(row.owners) for row in schedule(scenario, *acts)] == [2]
 
 
@@ -221,8 +232,8 @@ def test_member_can_change_different_works_to_jointly_owned(scenario):
     scenario.submit_works(scenario.other, MIST)
     scope = scenario.scope(scenario.one)
     keys = [claim.key for claim in db.read(list_matches, scenario.one, **scope)]
-    db.run(works.answer_claims, scenario.one, **scope, keys=keys, answer=DIFFERENT_WORKS)
-    assert db.run(works.mark_joint, scenario.one, **scope, keys=keys) == 1
+    db.run(claims_service.answer_claims, scenario.one, **scope, keys=keys, answer=DIFFERENT_WORKS)
+    assert db.run(mark_joint, scenario.one, **scope, keys=keys) == 1
 
 
 def test_volumes_stay_separate_when_jointly_owned_with_a_series(scenario):
@@ -230,7 +241,7 @@ def test_volumes_stay_separate_when_jointly_owned_with_a_series(scenario):
     volumes = [WorkRow(f"Tide {number}", identifiers=(isbn,)) for number, isbn in enumerate(isbns, 1)]
     scenario.submit_works(scenario.one, *volumes)
     scenario.submit_works(scenario.other, WorkRow("Tide", identifiers=isbns))
-    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Co-published.")
+    db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Co-published.")
     assert [row.title for row in schedule(scenario, scenario.one, scenario.other)] == ["Tide 1", "Tide 2"]
 
 
@@ -243,7 +254,7 @@ def test_schedule_names_only_signatories_as_owners(scenario):
     scenario.submit_works(scenario.one, *with_urls(MIST))
     scenario.submit_works(scenario.other, *with_urls(ALSO_MIST))
     assert [row.has_absent_owner for row in schedule(scenario, scenario.one)] == [False]
-    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Both produced it.")
+    db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Both produced it.")
     assert [row.owners for row in schedule(scenario, scenario.one)] == [(scenario.one.member_id,)]
 
 
@@ -251,18 +262,12 @@ def test_settling_requires_reason_and_new_claimant_reopens_claim(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, ALSO_MIST)
     with pytest.raises(ValidationError):
-        db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="")
+        db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="")
     assert (
-        db.run(
-            works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits say so."
-        )
-        == 1
+        db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits say so.") == 1
     )
     assert (
-        db.run(
-            works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits say so."
-        )
-        == 0
+        db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits say so.") == 0
     )
     assert open_claims(scenario) == 0
     third = scenario.asked
@@ -273,7 +278,7 @@ def test_settling_requires_reason_and_new_claimant_reopens_claim(scenario):
         (scenario.one.member_id, scenario.other.member_id),
         (third.member_id,),
     ]
-    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="All three.")
+    db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="All three.")
     assert schedule(scenario, scenario.one, scenario.other, third)[0].owners == (
         scenario.one.member_id,
         scenario.other.member_id,
@@ -287,7 +292,7 @@ def test_claim_disappears_when_work_is_removed_from_one_list(scenario):
     second = scenario.submit_works(scenario.other, ALSO_MIST, WorkRow("Salt"))
     (own_claim,) = db.read(list_matches, scenario.one, **scenario.scope(scenario.one))
     db.run(
-        works.return_submission,
+        return_submission,
         scenario.staff,
         **scenario.scope(scenario.other),
         submission_id=second.id,
@@ -297,7 +302,7 @@ def test_claim_disappears_when_work_is_removed_from_one_list(scenario):
     scenario.submit_works(scenario.other, WorkRow("Salt"))
     assert open_claims(scenario) == 0
     with pytest.raises(NotFound):
-        db.run(works.mark_joint, scenario.one, **scenario.scope(scenario.one), keys=[own_claim.key])
+        db.run(mark_joint, scenario.one, **scenario.scope(scenario.one), keys=[own_claim.key])
     assert [row.title for row in schedule(scenario, scenario.one, scenario.other)] == [MIST.title, "Salt"]
 
 
@@ -315,7 +320,7 @@ def test_member_that_left_campaign_has_no_claims(scenario):
 def test_claim_log_entries_contain_no_titles_or_reasons(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, ALSO_MIST)
-    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="A private reason")
+    db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="A private reason")
     entries = db.read(lambda s, _a: list(s.scalars(sa.text("SELECT content FROM log_entry"))), scenario.staff)
     text = " ".join(entries)
     assert len(entries) == 5
@@ -327,7 +332,7 @@ def test_claim_log_entries_contain_no_titles_or_reasons(scenario):
 
 
 def claims_by_title(scenario, act):
-    return {item.row.title: item for item in db.read(works.list_visible_claims, act, **scenario.scope(act))}
+    return {item.row.title: item for item in db.read(list_visible_claims, act, **scenario.scope(act))}
 
 
 def matches_by_title(scenario, act):
@@ -339,7 +344,7 @@ def answer_claims(scenario, act, answer, *titles, days=0):
     """Answer the member's claims on *titles*, or on all of them if none is given."""
     act, claims = replace(act, at=AT + timedelta(days=days)), matches_by_title(scenario, act)
     keys = [claims[title].key for title in titles or claims]
-    return db.run(works.answer_claims, act, **scenario.scope(act), keys=keys, answer=answer)
+    return db.run(claims_service.answer_claims, act, **scenario.scope(act), keys=keys, answer=answer)
 
 
 def share_answer(share, *rights):
@@ -369,19 +374,19 @@ def test_mark_joint_uses_listed_shares_and_preserves_explicit_answers(scenario):
     scenario.submit_works(scenario.other, replace(ALSO_MIST, share=Fraction(1, 2), since="2012"))
     for act in (scenario.one, scenario.other):
         db.run(
-            works.mark_joint,
+            mark_joint,
             act,
             **scenario.scope(act),
             keys=[item.key for item in matches_by_title(scenario, act).values()],
         )
-    (claim,) = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
+    (claim,) = db.read(list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
     assert claim.finding.state is ClaimState.excess
     assert claim.answers[scenario.one.member_id] == share_answer("2/3", WorkRight.adaptation)
     assert claim.answers[scenario.other.member_id] == ClaimAnswer(True, Fraction(1, 2), since="2012")
     answer_claims(scenario, scenario.one, share_answer("1/2"), days=1)
     keys = [item.key for item in matches_by_title(scenario, scenario.one).values()]
     assert (
-        db.run(works.mark_joint, scenario.one, **scenario.scope(scenario.one), keys=keys) == 0
+        db.run(mark_joint, scenario.one, **scenario.scope(scenario.one), keys=keys) == 0
     )  # the member's explicit answer is not overwritten
 
 
@@ -401,18 +406,16 @@ def test_disclaimed_work_is_excluded_from_schedule_until_reclaimed(scenario):
     ]
     assert [row.title for row in schedule(scenario, scenario.one)] == [ROCKET.title]
     assert (
-        db.read(lambda s, _a: len(works.load_submission_rows(s, own_list.id)), scenario.staff) == 2
+        db.read(lambda s, _a: len(load_submission_rows(s, own_list.id)), scenario.staff) == 2
     )  # as submitted
 
     # After the other list is returned, the work stays disclaimed and the member can still reclaim it.
     scope = scenario.scope(scenario.other)
-    db.run(
-        works.return_submission, scenario.staff, **scope, submission_id=other_list.id, reason="Look again."
-    )
+    db.run(return_submission, scenario.staff, **scope, submission_id=other_list.id, reason="Look again.")
     assert [row.title for row in schedule(scenario, scenario.one)] == [ROCKET.title]
     (claim,) = claims_by_title(scenario, scenario.one).values()
     assert (claim.row.title, claim.stands) == (MIST.title, MemberClaimStatus.given_up)
-    (claim,) = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
+    (claim,) = db.read(list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
     assert (list(claim.rows), claim.finding.state) == ([scenario.one.member_id], ClaimState.nobodys)
     assert answer_claims(scenario, scenario.one, ClaimAnswer(ours=True), days=1) == 1
     assert [row.title for row in schedule(scenario, scenario.one)] == [MIST.title, ROCKET.title]
@@ -427,9 +430,7 @@ def test_member_that_disclaimed_a_work_does_not_hold_up_the_claim(scenario):
     def count_unsettled(*signers):
         ids = {act.member_id: submission_ids[act.member_id] for act in signers}
         return len(
-            db.fetch(
-                works.list_unsettled_claims, scenario.campaign_id, ids, capture_earlier_basis(scenario, ids)
-            )
+            db.fetch(list_unsettled_claims, scenario.campaign_id, ids, capture_earlier_basis(scenario, ids))
         )
 
     answer_claims(scenario, scenario.asked, ClaimAnswer(ours=True), days=-1)
@@ -456,7 +457,7 @@ def test_claim_answer_survives_change_of_match_key(scenario):
     before = matches_by_title(scenario, scenario.one)[MIST.title].key
     answer_claims(scenario, scenario.one, NOT_OURS)
     db.run(
-        works.return_submission,
+        return_submission,
         scenario.staff,
         **scenario.scope(scenario.other),
         submission_id=first.id,
@@ -482,13 +483,13 @@ def test_seasons_of_one_title_are_separate_claims(scenario):
         "Mist Season 2",
     ]
     for act in (scenario.one, scenario.other):
-        assert db.run(works.mark_joint, act, **scenario.scope(act), keys=[first.key]) == 1
+        assert db.run(mark_joint, act, **scenario.scope(act), keys=[first.key]) == 1
     assert [row.titles["en"] for row in schedule(scenario, scenario.one, scenario.other)] == [
         "Mist Season 1",
         "Mist Season 2",
         "Mist Season 2",
     ]
-    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Both produced it.")
+    db.run(settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Both produced it.")
     assert len(schedule(scenario, scenario.one, scenario.other)) == 2
 
 
@@ -503,14 +504,14 @@ def test_disclaiming_a_work_does_not_affect_others_with_same_title(scenario):
     rows = schedule(scenario, scenario.one, scenario.other)
     assert [row.title for row in rows] == ["無題", "無題", "Salt road"]
     db.run(
-        works.return_submission,
+        return_submission,
         scenario.staff,
         **scenario.scope(scenario.other),
         submission_id=other_list.id,
         reason="Again.",
     )
     assert len(schedule(scenario, scenario.one)) == 2
-    (claim,) = db.read(works.list_visible_claims, scenario.one, **scenario.scope(scenario.one))
+    (claim,) = db.read(list_visible_claims, scenario.one, **scenario.scope(scenario.one))
     assert (claim.row.title_en, claim.stands) == ("Salt road", MemberClaimStatus.given_up)
 
 
@@ -537,7 +538,7 @@ def test_share_changes_are_limited_to_prevent_probing_other_shares(scenario):
         answer_claims(scenario, scenario.one, share_answer("5/8"), days=7)
     latest = scenario.list(scenario.one).submission
     db.run(
-        works.return_submission,
+        return_submission,
         scenario.staff,
         **scenario.scope(scenario.one),
         submission_id=latest.id,
@@ -569,13 +570,13 @@ def test_share_change_limit_holds_under_concurrent_requests(scenario):
 def test_staff_can_assign_and_revise_owners_of_a_claim(scenario):
     scenario.submit_works(scenario.one, MIST)
     scenario.submit_works(scenario.other, ALSO_MIST)
-    (claim,) = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
+    (claim,) = db.read(list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
     first_id, second_id = scenario.one.member_id, scenario.other.member_id
 
     def settle(owners, days=0, **kwargs):
         act = replace(scenario.staff, at=AT + timedelta(days=days))
         scope = {"campaign_id": scenario.campaign_id, "reason": "The credits.", "keys": [claim.key]}
-        return db.run(works.settle_claims, act, **scope, owners={claim.key: owners}, **kwargs)
+        return db.run(settle_claims, act, **scope, owners={claim.key: owners}, **kwargs)
 
     for invalid_owners in ([], [scenario.stranger.member_id], [first_id, scenario.stranger.member_id]):
         with pytest.raises(ValidationError):
@@ -596,7 +597,7 @@ def test_staff_can_assign_and_revise_owners_of_a_claim(scenario):
 def test_legacy_decisions_without_shares_remain_settled(scenario):
     scenario.submit_works(scenario.one, MIST, ROCKET)
     scenario.submit_works(scenario.other, ALSO_MIST, ROCKET)
-    mist, rocket = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
+    mist, rocket = db.read(list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
     ids = sorted([scenario.one.member_id, scenario.other.member_id])
 
     def insert_legacy_rows(session, _act):
@@ -773,10 +774,10 @@ def test_members_that_were_not_asked_learn_of_a_match_only_when_staff_assign_own
     client = client_with_new_seat(app, scenario.one)
     own = scenario.submit_works(scenario.one, *with_urls(MIST))
     other = scenario.submit_works(scenario.other, *with_urls(MIST))
-    works.notify_new_claims(scenario.staff, {"submission_id": other.id})
+    notify_new_claims(scenario.staff, {"submission_id": other.id})
     assert db.read(list_messages, scenario.staff) == []
     assert (open_claims(scenario), open_claims(scenario, scenario.one)) == (1, 0)
-    assert not db.fetch(works.find_unowned_works, scenario.campaign_id, own.member_id, own.id)
+    assert not db.fetch(find_unowned_works, scenario.campaign_id, own.member_id, own.id)
     home = f"/campaigns/{scenario.campaign_id}/works"
     key = matches_by_title(scenario, scenario.one)[MIST.title].key
     assert "another member" not in client.get(home).text
@@ -788,7 +789,7 @@ def test_members_that_were_not_asked_learn_of_a_match_only_when_staff_assign_own
     for days, different in enumerate((True, False)):
         assert key not in client.get(f"{home}/claims").text
         staff = replace(scenario.staff, at=AT + timedelta(days=days))
-        db.run(works.settle_claims, staff, **ruling, different=different)
+        db.run(settle_claims, staff, **ruling, different=different)
     assert key in client.get(f"{home}/claims").text
 
 
@@ -816,15 +817,15 @@ def test_real_lists_are_scheduled_whole_unless_staff_merge_their_40_shared_works
     submitted = {}
     for file in files:
         scope = {"campaign_id": scenario.campaign_id, "member_id": members[file.stem]}
-        db.run(works.replace_rows, system, **scope, rows=read_works_file(file.read_bytes()).rows)
-        submitted[scope["member_id"]] = db.run(works.submit_list, system, **scope, consent="public").id
+        db.run(replace_rows, system, **scope, rows=read_works_file(file.read_bytes()).rows)
+        submitted[scope["member_id"]] = db.run(submit_list, system, **scope, consent="public").id
     assert open_claims(scenario) == 40
 
     def build_schedule(session, _act):
-        return works.build_works_schedule(session, scenario.campaign_id, submitted)
+        return build_works_schedule(session, scenario.campaign_id, submitted)
 
     assert len(db.read(build_schedule, system)) == 2070
-    assert db.run(works.settle_claims, system, campaign_id=scenario.campaign_id, reason="Rehearsal") == 40
+    assert db.run(settle_claims, system, campaign_id=scenario.campaign_id, reason="Rehearsal") == 40
     rows = db.read(build_schedule, system)
     assert len(rows) == 2030
     assert sum(len(row.owners) == 2 for row in rows) == 40

@@ -13,7 +13,8 @@ from portal.works.fields.identifiers import (
     parse_prefixed_identifier,
 )
 from portal.works.fields.work import HolderRole, WorkListing, WorkRow
-from portal.works.formats.spreadsheet import WorksImportOptions, read_works_file, write_csv
+from portal.works.formats.spreadsheet import WorksImportOptions, read_works_file
+from portal.works.formats.spreadsheet_export import write_csv
 from portal.works.matching.keys import find_repeated_rows
 from portal.works.matching.merge import merge_work_rows
 from portal.works.repository import build_work_search_texts

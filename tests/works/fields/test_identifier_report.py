@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tests.support.tiers import SOAK
 from tools.identifier_report import (
     KINDS,

@@ -10,9 +10,9 @@ from hypothesis import strategies as st
 from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.lib import readings
-from portal.works import service as works
 from portal.works.fields.work import WorkKind, WorkRow
 from portal.works.lists import missing_readings
+from portal.works.lists.service import get_draft_page, get_draft_works, undo_last_change
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
 from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
@@ -69,7 +69,7 @@ def save_readings(scenario: WorksScenario, act, given, **kwargs) -> int:
 
 
 def draft_rows(scenario: WorksScenario) -> list[WorkRow]:
-    return list(db.read(works.get_draft_works, scenario.one, **scenario.scope(scenario.one)))
+    return list(db.read(get_draft_works, scenario.one, **scenario.scope(scenario.one)))
 
 
 def test_missing_readings_lists_only_japanese_titles_without_one(database):
@@ -97,10 +97,10 @@ def test_saved_readings_are_searchable_and_undone_together(database):
     scenario = make_works_scenario()
     scenario.fill(scenario.one, ROCKET, ENGLISH, TITLED)
     assert save_readings(scenario, scenario.one, {1: "シオサイロケット", 2: "", 3: "ウミノミチ"}) == 2
-    result = db.read(works.get_draft_page, scenario.one, **scenario.scope(scenario.one), search="うみのみち")
+    result = db.read(get_draft_page, scenario.one, **scenario.scope(scenario.one), search="うみのみち")
     assert [row.number for row in result.rows] == [3]
     db.run(
-        works.undo_last_change,
+        undo_last_change,
         scenario.one,
         **scenario.scope(scenario.one),
         shown=scenario.list(scenario.one).version,

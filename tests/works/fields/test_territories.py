@@ -16,7 +16,8 @@ from portal.works.fields.territories import (
 )
 from portal.works.fields.validation import WorkColumns, parse_work_row
 from portal.works.fields.work import WorkKind, WorkListing, WorkRow
-from portal.works.formats.spreadsheet import read_works_file, write_csv
+from portal.works.formats.spreadsheet import read_works_file
+from portal.works.formats.spreadsheet_export import write_csv
 from portal.works.repository import STORED_COLUMNS, to_stored_columns, works_from_raw_rows
 from portal.works.submissions.service import rows_digest
 

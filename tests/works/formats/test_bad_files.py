@@ -15,8 +15,8 @@ from pathlib import Path
 import pytest
 
 from portal.table_imports.spreadsheets import workbook_reader
-from portal.table_imports.spreadsheets.reader import ReadOptions
-from portal.works.formats.spreadsheet import ReadError, WorksImportOptions, read_works_file
+from portal.table_imports.spreadsheets.table import ReadError, ReadOptions
+from portal.works.formats.spreadsheet import WorksImportOptions, read_works_file
 from tests.support.call_counts import count_calls
 from tests.works.workbooks import (
     BOOK,

@@ -8,12 +8,8 @@ from portal.works.fields.columns import ColumnMapping, WorkField
 from portal.works.fields.validation import parse_work_row
 from portal.works.fields.work import WorkRow
 from portal.works.formats.column_rules import MAX_QUESTIONS_PER_COLUMN
-from portal.works.formats.spreadsheet import (
-    WorksImportOptions,
-    import_options_from_json,
-    read_works_file,
-    write_csv,
-)
+from portal.works.formats.spreadsheet import WorksImportOptions, import_options_from_json, read_works_file
+from portal.works.formats.spreadsheet_export import write_csv
 from portal.works.matching.diff import match_imported_works
 from tests.works.formats.test_good_files import build_workbook
 

@@ -6,7 +6,7 @@ import io
 import pytest
 import xlsxwriter
 
-from portal.table_imports.spreadsheets.reader import ReadOptions
+from portal.table_imports.spreadsheets.table import ReadOptions
 from portal.works.fields.work import WorkKind
 from portal.works.formats.spreadsheet import SMALL_ROWS, WorksImportOptions, is_small_file, read_works_file
 from tests.works.workbooks import (

@@ -3,7 +3,8 @@
 import pytest
 
 from portal.web.imports import read_import_choices
-from portal.works.formats.spreadsheet import WORKS_SCHEMA, WorksImportOptions, read_works_file
+from portal.works.fields.schema import WORKS_SCHEMA
+from portal.works.formats.spreadsheet import WorksImportOptions, read_works_file
 
 LICENCE = "https://licences.example/public-domain"
 

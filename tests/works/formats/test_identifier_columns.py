@@ -8,7 +8,8 @@ from portal.works.fields.columns import WorkField
 from portal.works.fields.identifier_cells import find_identifiers
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.links import get_url_key
-from portal.works.formats.spreadsheet import read_works_file, write_csv
+from portal.works.formats.spreadsheet import read_works_file
+from portal.works.formats.spreadsheet_export import write_csv
 from portal.works.published_lists.reading import read_list
 
 A, B, C = "9781999900113", "9781999900229", "9781999900335"

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 
 from portal.lib.pdf.text.font_fallback import find_unprintable_char
 from portal.table_imports.spreadsheets.formulas import escape_formula
+from portal.table_imports.spreadsheets.table import ReadError
 from portal.table_imports.tables.values.text import is_ditto, is_placeholder
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import parse_identifier
@@ -21,7 +22,8 @@ from portal.works.fields.work import (
     WorkListing,
     WorkRow,
 )
-from portal.works.formats.spreadsheet import ReadError, read_works_file, template_csv, write_csv, write_xlsx
+from portal.works.formats.spreadsheet import read_works_file
+from portal.works.formats.spreadsheet_export import template_csv, write_csv, write_xlsx
 from tests.works.workbooks import HEADER_ROW, build_raw_xlsx, build_xlsx, xlsx_cell
 
 TEXT = "題名,英語題名,種別,初公表\n霧の灯台守,Keeper of the Mist,テレビアニメ,平成26年4月\n髙橋と𠮷田,,映画,２０２０\n"

@@ -11,7 +11,6 @@ from hypothesis import strategies as st
 
 from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError
-from portal.works import service as works
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import (
     CoOwner,
@@ -23,6 +22,7 @@ from portal.works.fields.work import (
     WorkRow,
 )
 from portal.works.lists import duplicates
+from portal.works.lists.service import get_draft_page, undo_last_change
 from portal.works.matching.merge import merge_work_rows
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
@@ -49,7 +49,7 @@ def duplicate_pairs(scenario, act=None):
 def draft_rows(scenario):
     return {
         item.number: item.row
-        for item in db.read(works.get_draft_page, scenario.one, **scenario.scope(scenario.one)).rows
+        for item in db.read(get_draft_page, scenario.one, **scenario.scope(scenario.one)).rows
     }
 
 
@@ -126,13 +126,10 @@ def test_duplicate_rows_can_be_merged_and_the_merge_undone(scenario):
     assert sorted(draft_rows(scenario)) == [1, 2]
     assert draft_rows(scenario)[2].title_en == MIST.title_en
     assert OtherTitle(MIST.title) in draft_rows(scenario)[2].other_titles
-    assert (
-        db.read(works.get_draft_page, scenario.one, **scenario.scope(scenario.one), search=MIST.title).found
-        == 1
-    )
+    assert db.read(get_draft_page, scenario.one, **scenario.scope(scenario.one), search=MIST.title).found == 1
     assert duplicate_pairs(scenario) == []
     db.run(
-        works.undo_last_change,
+        undo_last_change,
         scenario.one,
         **scenario.scope(scenario.one),
         shown=scenario.list(scenario.one).version,

@@ -4,11 +4,12 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.works import service as works
 from portal.works import stats
 from portal.works.fields.columns import TITLE_FIELDS
 from portal.works.fields.work import WorkListing, WorkRow
+from portal.works.lists.service import delete_row, get_draft_page, get_works_list, save_row, undo_last_change
 from portal.works.member_merge import move_member
+from portal.works.submissions.service import count_works_by_consent
 from tests.support.column_limits import drop_column_limits
 from tests.works.claims.test_derivation import count_sqlite_steps
 from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
@@ -31,7 +32,7 @@ def draft_totals(scenario):
     scope = scenario.scope(scenario.one)
     return (
         scenario.list(scenario.one).count,
-        db.read(works.get_draft_page, scenario.one, **scope).found,
+        db.read(get_draft_page, scenario.one, **scope).found,
         db.read(stats.draft_works_stats, scenario.one, **scope).total,
     )
 
@@ -48,9 +49,9 @@ def test_draft_totals_follow_every_change(scenario):
         return draft_totals(scenario)
 
     scenario.fill(scenario.one, MIST, ROCKET)
-    assert change(works.save_row, cells={TITLE_FIELDS[0]: "Salt"}) == (3, 3, 3)
-    assert change(works.delete_row, number=1) == (2, 2, 2)
-    assert change(works.undo_last_change) == (3, 3, 3)
+    assert change(save_row, cells={TITLE_FIELDS[0]: "Salt"}) == (3, 3, 3)
+    assert change(delete_row, number=1) == (2, 2, 2)
+    assert change(undo_last_change) == (3, 3, 3)
     scenario.fill(scenario.other, MIST, WorkRow("Sand"))
     db.run(move_member, scenario.staff, twin_id=scenario.other.member_id, kept_id=scenario.one.member_id)
     assert draft_totals(scenario) == (4, 4, 4)
@@ -69,7 +70,7 @@ def test_submission_totals_are_computed_when_not_stored(scenario):
     )
 
     def totals(session, _act):
-        return works.count_works_by_consent(session, submission.id), stats.campaign_works_stats(
+        return count_works_by_consent(session, submission.id), stats.campaign_works_stats(
             session, scenario.campaign_id
         )
 
@@ -103,9 +104,9 @@ def test_reading_a_page_and_the_totals_does_not_grow_with_the_list(scenario):
     def measure(act, size):
         submission = scenario.submit_works(act, *(WorkRow(f"Work {size} {n}") for n in range(size)))
         with count_sqlite_steps() as steps:
-            for function in (works.get_works_list, works.get_draft_page, stats.draft_works_stats):
+            for function in (get_works_list, get_draft_page, stats.draft_works_stats):
                 db.read(function, act, **scenario.scope(act))
-            db.read(lambda session, _act: works.count_works_by_consent(session, submission.id), act)
+            db.read(lambda session, _act: count_works_by_consent(session, submission.id), act)
         return len(steps)
 
     assert measure(scenario.one, 60) * 1.1 >= measure(scenario.other, 300)

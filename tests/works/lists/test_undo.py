@@ -8,9 +8,18 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.errors import Conflict, NotFound, StaleDataError
-from portal.works import service as works
 from portal.works.fields.columns import WorkField
 from portal.works.fields.work import WorkListing, WorkRow
+from portal.works.lists.service import (
+    delete_row,
+    get_draft_page,
+    get_works_list,
+    replace_rows,
+    save_row,
+    undo_last_change,
+)
+from portal.works.lists.uploads import clean_up_staged_rows
+from portal.works.submissions.service import submit_list
 from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
 pytestmark = pytest.mark.both_databases
@@ -28,11 +37,11 @@ def count_staged_rows() -> int:
 
 def draft_rows(act, scope):
     """Return the draft's rows as (number, row) pairs."""
-    return [(item.number, item.row) for item in db.read(works.get_draft_page, act, **scope).rows]
+    return [(item.number, item.row) for item in db.read(get_draft_page, act, **scope).rows]
 
 
 def version(act, scope):
-    return db.read(works.get_works_list, act, **scope).version
+    return db.read(get_works_list, act, **scope).version
 
 
 @pytest.mark.variation
@@ -44,21 +53,21 @@ def test_the_last_change_of_a_draft_can_be_undone_once(scenario, change):
     assert len(before) == 3
     if change in {"replace", "add"}:
         rows = [WorkRow(title=f"Other {n}") for n in range(2)]
-        db.run(works.replace_rows, act, **scope, rows=rows, add=change == "add")
+        db.run(replace_rows, act, **scope, rows=rows, add=change == "add")
     elif change == "delete":
-        db.run(works.delete_row, act, **scope, number=2, shown=version(act, scope))
+        db.run(delete_row, act, **scope, number=2, shown=version(act, scope))
     else:
         number = 2 if change == "edit" else None
         cells = {WorkField.title_main: "Changed"}
-        db.run(works.save_row, act, **scope, cells=cells, number=number, shown=version(act, scope))
+        db.run(save_row, act, **scope, cells=cells, number=number, shown=version(act, scope))
     after = draft_rows(act, scope)
     assert after != before
-    assert db.read(works.get_works_list, act, **scope).undoable
-    db.run(works.undo_last_change, act, **scope, shown=version(act, scope))
+    assert db.read(get_works_list, act, **scope).undoable
+    db.run(undo_last_change, act, **scope, shown=version(act, scope))
     assert draft_rows(act, scope) == before
-    assert not db.read(works.get_works_list, act, **scope).undoable
+    assert not db.read(get_works_list, act, **scope).undoable
     with pytest.raises(StaleDataError, match="can no longer be undone"):
-        db.run(works.undo_last_change, act, **scope, shown=version(act, scope))
+        db.run(undo_last_change, act, **scope, shown=version(act, scope))
     assert count_staged_rows() == 0
 
 
@@ -66,25 +75,25 @@ def test_the_last_change_of_a_draft_can_be_undone_once(scenario, change):
 def test_undo_with_stale_version_is_rejected(scenario):
     act, scope = scenario.one, scenario.scope(scenario.one)
     scenario.fill(scenario.one, MIST, ROCKET, WorkRow(title="Salt"))
-    db.run(works.delete_row, act, **scope, number=1, shown=version(act, scope))
+    db.run(delete_row, act, **scope, number=1, shown=version(act, scope))
     stale_version = version(act, scope)
-    db.run(works.delete_row, act, **scope, number=2, shown=stale_version)
+    db.run(delete_row, act, **scope, number=2, shown=stale_version)
     with pytest.raises(StaleDataError):
-        db.run(works.undo_last_change, act, **scope, shown=stale_version)
-    db.run(works.undo_last_change, act, **scope, shown=version(act, scope))
+        db.run(undo_last_change, act, **scope, shown=stale_version)
+    db.run(undo_last_change, act, **scope, shown=version(act, scope))
     assert [number for number, _ in draft_rows(act, scope)] == [2, 3]
 
 
 def test_undo_is_rejected_for_submitted_list_or_another_member(scenario):
     act, scope = scenario.one, scenario.scope(scenario.one)
     scenario.fill(scenario.one, MIST, ROCKET, WorkRow(title="Salt"))
-    db.run(works.delete_row, act, **scope, number=1, shown=version(act, scope))
+    db.run(delete_row, act, **scope, number=1, shown=version(act, scope))
     other = scenario.other
     with pytest.raises(NotFound):
-        db.run(works.undo_last_change, other, **scope, shown=version(act, scope))
-    db.run(works.submit_list, act, **scope, consent=WorkListing.public, shown=version(act, scope))
+        db.run(undo_last_change, other, **scope, shown=version(act, scope))
+    db.run(submit_list, act, **scope, consent=WorkListing.public, shown=version(act, scope))
     with pytest.raises(Conflict):
-        db.run(works.undo_last_change, act, **scope, shown=version(act, scope))
+        db.run(undo_last_change, act, **scope, shown=version(act, scope))
 
 
 @pytest.mark.variation
@@ -92,10 +101,10 @@ def test_undo_data_is_deleted_after_one_day(scenario):
     now = datetime.now(UTC)  # staged row keys start with a timestamp
     act, scope = replace(scenario.one, at=now), scenario.scope(scenario.one)
     scenario.fill(act, MIST, ROCKET)
-    db.run(works.delete_row, act, **scope, number=1, shown=version(act, scope))
+    db.run(delete_row, act, **scope, number=1, shown=version(act, scope))
     assert count_staged_rows() == 1
-    db.run(works.clean_up_staged_rows, replace(act, at=now + timedelta(hours=23)))
+    db.run(clean_up_staged_rows, replace(act, at=now + timedelta(hours=23)))
     assert count_staged_rows() == 1
-    db.run(works.clean_up_staged_rows, replace(act, at=now + timedelta(hours=25)))
+    db.run(clean_up_staged_rows, replace(act, at=now + timedelta(hours=25)))
     assert count_staged_rows() == 0
-    assert not db.read(works.get_works_list, act, **scope).undoable
+    assert not db.read(get_works_list, act, **scope).undoable

@@ -13,12 +13,15 @@ from werkzeug.datastructures import MultiDict
 
 from portal import db
 from portal.core.errors import Forbidden, StaleDataError
+from portal.table_imports.spreadsheets.table import ReadOptions
 from portal.tasks import service as tasks
-from portal.works import service as works
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import IdentifierScheme, parse_identifier
 from portal.works.fields.work import WorkKind, WorkRight, WorkRow
-from portal.works.formats.spreadsheet import ReadOptions, WorksImportOptions, read_works_file
+from portal.works.formats.spreadsheet import WorksImportOptions, read_works_file
+from portal.works.lists.invalid_rows import get_invalid_row
+from portal.works.lists.service import get_draft_works, undo_last_change
+from portal.works.lists.uploads import confirm_upload, get_upload_preview
 from portal.works.models import Upload
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
@@ -56,8 +59,7 @@ class WorksListPage:
 
     def works(self):
         return [
-            (row.title, row.published)
-            for row in db.read(works.get_draft_works, self.scenario.one, **self.scope())
+            (row.title, row.published) for row in db.read(get_draft_works, self.scenario.one, **self.scope())
         ]
 
     def version(self) -> str:
@@ -67,7 +69,7 @@ class WorksListPage:
         return self.scenario.scope(self.scenario.one)
 
     def preview(self):
-        return db.read(works.get_upload_preview, self.scenario.one, **self.scope())
+        return db.read(get_upload_preview, self.scenario.one, **self.scope())
 
 
 @pytest.fixture
@@ -136,10 +138,10 @@ def test_upload_updates_matching_works_and_leaves_others_unchanged(member):
     assert "Not in the file" in member.page_text("/preview")
     assert member.post_preview("/confirm", do="add").status_code == 303
     assert member.works() == [("霧", ""), ("雲の駅", "2019"), ("潮", ""), ("灯台", "2020")]
-    rows = db.read(works.get_draft_works, member.scenario.one, **member.scope())
+    rows = db.read(get_draft_works, member.scenario.one, **member.scope())
     assert rows[0].kind is WorkKind.tv  # the file has no column for it
     version = member.scenario.list(member.scenario.one).version
-    db.run(works.undo_last_change, member.scenario.one, **member.scope(), shown=version)
+    db.run(undo_last_change, member.scenario.one, **member.scope(), shown=version)
     assert member.works() == [("霧", ""), ("雲", ""), ("潮", "")]
 
 
@@ -210,7 +212,7 @@ def fix_first_row(member, **changes):
     (form,) = lxml.html.fromstring(member.client.get(path).text).xpath("//form[.//*[@name='share']]")
     fields = MultiDict([pair for pair in form.form_values() if pair[0] not in changes] + [*changes.items()])
     assert member.client.post(path, data=fields).status_code == 303
-    return list(db.read(works.get_draft_works, member.scenario.one, **member.scope()))
+    return list(db.read(get_draft_works, member.scenario.one, **member.scope()))
 
 
 @pytest.mark.integration
@@ -279,7 +281,7 @@ def test_fixed_row_replaces_work_with_same_code(member):
     assert response.status_code == 303
     assert member.works() == [("霧の駅", "2011")]
     db.run(
-        works.undo_last_change,
+        undo_last_change,
         member.scenario.one,
         **member.scope(),
         shown=member.scenario.list(member.scenario.one).version,
@@ -312,13 +314,13 @@ def test_removing_invalid_rows_can_be_undone(member):
     submit(member.client, f"{member.home}/mend/take-out", on=f"{member.home}/mend", version=member.version())
     assert member.scenario.list(member.scenario.one).to_mend == 0
     db.run(
-        works.undo_last_change,
+        undo_last_change,
         member.scenario.one,
         **scope,
         shown=member.scenario.list(member.scenario.one).version,
     )
     assert member.scenario.list(member.scenario.one).to_mend == 2
-    invalid_row = db.read(works.get_invalid_row, member.scenario.one, **scope, number=1)
+    invalid_row = db.read(get_invalid_row, member.scenario.one, **scope, number=1)
     assert invalid_row.cells[WorkField.published] == "20x1"
 
 
@@ -385,7 +387,7 @@ def test_confirming_superseded_upload_of_same_file_is_rejected(member):
     first_id = member.preview().upload.id
     member.upload(b"Title\nA\n")
     with pytest.raises(StaleDataError):
-        db.run(works.confirm_upload, member.scenario.one, **member.scope(), shown=first_id)
+        db.run(confirm_upload, member.scenario.one, **member.scope(), shown=first_id)
 
 
 def test_columns_without_known_headings_are_guessed_from_values():
@@ -412,4 +414,4 @@ def test_upload_is_hidden_from_other_members_and_staff(app, scenario, member):
     for path in ("/preview", "/remarks", "/mend/1"):
         assert other.get(member.home + path).status_code == 404
     with pytest.raises(Forbidden):
-        db.read(works.get_upload_preview, scenario.staff, **member.scope())
+        db.read(get_upload_preview, scenario.staff, **member.scope())

@@ -8,13 +8,14 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.works import service as works
+from portal.works.claims.service import count_open_claims
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkRow
 from portal.works.matching.keys import build_match_keys, get_match_keys, pack_match_keys, unpack_match_keys
 from portal.works.submissions.overlaps import find_numbers_by_key
-from portal.works.submissions.service import key_hash
+from portal.works.submissions.review import return_submission
+from portal.works.submissions.service import key_hash, submit_list
 from tests.conftest import ROOT
 from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
@@ -34,7 +35,7 @@ def table(name: str) -> list[tuple[object, ...]]:
 
 
 def open_claims(scenario: WorksScenario) -> int:
-    return db.read(lambda s, _a: works.count_open_claims(s, scenario.campaign_id), scenario.staff)
+    return db.read(lambda s, _a: count_open_claims(s, scenario.campaign_id), scenario.staff)
 
 
 def test_packed_match_keys_round_trip_with_row_numbers():
@@ -82,7 +83,7 @@ def test_resubmitted_list_is_matched_against_other_lists_again(scenario):
     scenario.submit_works(scenario.other, MIST)
     before = len(table("works_key"))
     db.run(
-        works.return_submission,
+        return_submission,
         scenario.staff,
         **scenario.scope(scenario.one),
         submission_id=first.id,
@@ -100,7 +101,7 @@ def test_overlap_is_detected_between_concurrent_submissions(scenario):
     scenario.fill(scenario.other, MIST)
     second = threading.Thread(target=scenario.submit, args=(scenario.other,))
     with db.transaction() as session:
-        works.submit_list(session, scenario.one, **scenario.scope(scenario.one), consent="public")
+        submit_list(session, scenario.one, **scenario.scope(scenario.one), consent="public")
         second.start()
         second.join(1)  # long enough to finish, unless a lock blocks it
     second.join()
@@ -135,7 +136,7 @@ def test_submit_and_claim_query_counts_are_independent_of_list_size(database):
             scenario.submit_works(scenario.other, *(WorkRow(f"Play {n}") for n in range(works_each)))
             submission = scenario.list(scenario.other).submission
             db.run(
-                works.return_submission,
+                return_submission,
                 scenario.staff,
                 **scenario.scope(scenario.other),
                 submission_id=submission.id,

@@ -18,8 +18,8 @@ from werkzeug.datastructures import MultiDict
 
 from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
-from portal.notifications import delivery, mailer
-from portal.works import service as works
+from portal.notifications import mailer
+from portal.notifications.content.rendering import render_email
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.validation import WorkColumns, parse_work_row
@@ -35,9 +35,14 @@ from portal.works.fields.work import (
 )
 from portal.works.formats.spreadsheet import read_works_file
 from portal.works.forms import WorkForm
+from portal.works.lists import service as lists
+from portal.works.lists.service import save_row, undo_last_change
+from portal.works.lists.uploads import confirm_upload, save_upload
 from portal.works.matching import diff
 from portal.works.matching.diff import COMPARED_FIELDS, WorkDifference, diff_works
 from portal.works.submissions import changes
+from portal.works.submissions import review as submissions_review
+from portal.works.submissions.review import get_submission_remarks, list_own_remarks, save_work_remark
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, small_app, submit
 from tests.support.tiers import sample_size
@@ -128,17 +133,17 @@ def test_optional_form_sections_expand_only_with_values_or_errors(app, web_scena
 def remark(scenario, submission, number, text="The year?"):
     """Save a staff remark on row *number* of the submission."""
     scope = {**scenario.scope(scenario.one), "submission_id": submission.id}
-    db.run(works.save_work_remark, scenario.staff, **scope, number=number, text=text)
+    db.run(save_work_remark, scenario.staff, **scope, number=number, text=text)
 
 
 def return_submission(scenario, submission, reason=""):
     scope = {**scenario.scope(scenario.one), "submission_id": submission.id}
-    return db.run(works.return_submission, scenario.staff, **scope, reason=reason)
+    return db.run(submissions_review.return_submission, scenario.staff, **scope, reason=reason)
 
 
 def own_remarks(scenario):
     """Return each remark's submitted row number, current row number and changed fields."""
-    remarks = db.read(works.list_own_remarks, scenario.one, **scenario.scope(scenario.one))
+    remarks = db.read(list_own_remarks, scenario.one, **scenario.scope(scenario.one))
     return [(item.number, item.place, item.changed) for item in remarks]
 
 
@@ -147,7 +152,7 @@ def change(scenario, number, **cells):
     fields = {WorkField(name): text for name, text in cells.items()}
     version = scenario.list(scenario.one).version
     db.run(
-        works.save_row,
+        save_row,
         scenario.one,
         **scenario.scope(scenario.one),
         cells=fields,
@@ -158,12 +163,12 @@ def change(scenario, number, **cells):
 
 def delete_row(scenario, number):
     version = scenario.list(scenario.one).version
-    db.run(works.delete_row, scenario.one, **scenario.scope(scenario.one), number=number, shown=version)
+    db.run(lists.delete_row, scenario.one, **scenario.scope(scenario.one), number=number, shown=version)
 
 
 def previous_remarks(scenario, submission):
     scope = {**scenario.scope(scenario.one), "submission_id": submission.id}
-    _at, earlier = db.read(works.get_submission_remarks, scenario.staff, **scope)
+    _at, earlier = db.read(get_submission_remarks, scenario.staff, **scope)
     return [(item.number, item.place, item.changed, item.answered) for item in earlier]
 
 
@@ -210,14 +215,14 @@ def test_remark_follows_its_work_when_a_file_is_uploaded(scenario, add, place):
     return_submission(scenario, first)
     data, scope = b"Title\nNew Opening\nAlpha Voyage\nBeta Garden\n", scenario.scope(scenario.one)
     upload = db.run(
-        works.save_upload,
+        save_upload,
         scenario.one,
         **scope,
         file_name="works.csv",
         data=data,
         result=read_works_file(data),
     )
-    db.run(works.confirm_upload, scenario.one, **scope, shown=upload.id, add=add)
+    db.run(confirm_upload, scenario.one, **scope, shown=upload.id, add=add)
     assert own_remarks(scenario) == [(2, place, ())]
 
 
@@ -229,7 +234,7 @@ def test_remarks_follow_their_works_when_replacement_is_undone(scenario):
     remark(scenario, first, 1)
     return_submission(scenario, first)
     db.run(
-        works.undo_last_change,
+        undo_last_change,
         scenario.one,
         **scenario.scope(scenario.one),
         shown=scenario.list(scenario.one).version,
@@ -257,18 +262,18 @@ def test_remark_is_staff_only_until_sent_and_immutable_afterwards(scenario):
     with pytest.raises(ValidationError):
         return_submission(scenario, submission, " ")
     remark(scenario, submission, 1)
-    assert db.read(works.get_submission_remarks, scenario.one, **scope) == ({}, ())
-    assert db.read(works.get_submission_remarks, scenario.staff, **scope)[0][1].text == "The year?"
+    assert db.read(get_submission_remarks, scenario.one, **scope) == ({}, ())
+    assert db.read(get_submission_remarks, scenario.staff, **scope)[0][1].text == "The year?"
     for number, text, error in ((2, "x", NotFound), (0, "x", NotFound), (1, "x" * 1001, ValidationError)):
         with pytest.raises(error):
             remark(scenario, submission, number, text)
     with pytest.raises(Forbidden):
-        db.run(works.save_work_remark, scenario.one, **scope, number=1, text="x")
+        db.run(save_work_remark, scenario.one, **scope, number=1, text="x")
     with pytest.raises(NotFound):
-        db.read(works.get_submission_remarks, scenario.other, **scope)
+        db.read(get_submission_remarks, scenario.other, **scope)
     assert scenario.list(scenario.one).state == "submitted"
     return_submission(scenario, submission)
-    assert db.read(works.get_submission_remarks, scenario.one, **scope)[0][1].sent
+    assert db.read(get_submission_remarks, scenario.one, **scope)[0][1].sent
     with pytest.raises(Conflict):
         remark(scenario, submission, 1, "Something else")
 
@@ -284,9 +289,9 @@ def test_return_email_states_number_of_works_with_remarks(app, web_scenario):
     with db.get_database().read.connect() as connection:
         context = json.loads(connection.scalar(query, {"key": f"works/returned:{submission.id}:%"}))
     with app.app_context():
-        _subject, text = delivery.render_email("works/returned", "en", context, mailer.get_mailer())
+        _subject, text = render_email("works/returned", "en", context, mailer.get_mailer())
     assert "for correction.\n\n2 works in your list have review notes.\n\nPlease correct" in text
-    _subject, text = delivery.render_email(
+    _subject, text = render_email(
         "works/returned", "en", {**context, "reason": "A.", "remarks": 0}, mailer.get_mailer()
     )
     assert "for correction.\n\n> A.\n\nPlease correct" in text
@@ -376,20 +381,20 @@ def test_applying_diff_transforms_old_list_into_new_list(before, after):
 def test_list_changes_are_visible_only_to_those_who_may_read_the_list(scenario):
     scope = scenario.scope(scenario.one)
     scenario.fill(scenario.one, MIST, ROCKET)
-    assert db.read(works.get_list_changes, scenario.one, **scope) is None
+    assert db.read(changes.get_list_changes, scenario.one, **scope) is None
     first = scenario.submit(scenario.one)
     return_submission(scenario, first, "The year?")
     scenario.fill(scenario.one, MIST, SALT)
-    summary = db.read(works.get_list_changes, scenario.one, **scope)
+    summary = db.read(changes.get_list_changes, scenario.one, **scope)
     assert (summary.since, summary.added, summary.changed, summary.removed_count) == (1, 1, 0, 1)
     for act in (scenario.staff, scenario.other, scenario.stranger):  # drafts are private to the member
         with pytest.raises(NotFound):
-            db.read(works.get_list_changes, act, **scope)
+            db.read(changes.get_list_changes, act, **scope)
     second = scenario.submit(scenario.one)
-    assert db.read(works.get_list_changes, scenario.staff, **scope, submission_id=second.id) == summary
-    assert db.read(works.get_list_changes, scenario.staff, **scope, submission_id=first.id) is None
+    assert db.read(changes.get_list_changes, scenario.staff, **scope, submission_id=second.id) == summary
+    assert db.read(changes.get_list_changes, scenario.staff, **scope, submission_id=first.id) is None
     with pytest.raises(NotFound):
-        db.read(works.get_list_changes, scenario.other, **scope, submission_id=second.id)
+        db.read(changes.get_list_changes, scenario.other, **scope, submission_id=second.id)
 
 
 @pytest.mark.integration

@@ -18,7 +18,7 @@ from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
 from portal.core.paths import format_command
 from portal.identity.views.security import hide_url_from_referrer, resolve_link_token
-from portal.members import service as members
+from portal.members.setup.first_run import check_setup_link, needs_setup
 from portal.ops.backup import handover, rollback
 from portal.ops.backup.upload import get_upload_limit, submit_upload
 from portal.ops.backup.views.progress import render_progress
@@ -42,7 +42,7 @@ class _RestoreForm(Form):
 
 def _admit_upload(token: str) -> int:
     """Raise `NotFound` unless the setup link is valid. Return the size limit."""
-    resolve_link_token(current_actor(), members.check_setup_link, token)
+    resolve_link_token(current_actor(), check_setup_link, token)
     cast("LimitedFormRequest", request).upload_folder = current_settings().data_dir
     return get_upload_limit(current_settings()) if handover.can_send_upload() else 0
 
@@ -77,7 +77,7 @@ def progress(token: str) -> ResponseReturnValue:
     A restore ends the setup link, so the token is only passed on.
     """
     act = current_actor()
-    if not db.read(members.needs_setup, act):
+    if not db.read(needs_setup, act):
         if db.fetch(find_recovery_since, act.at - timedelta(hours=1)):
             flash_message(msg("The backup was restored. Sign in with your existing account."))
         return redirect(url_for("identity.sign_in"), 303)

@@ -17,7 +17,7 @@ from cryptography.fernet import InvalidToken
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.config import Settings
+from portal.config.settings import Settings
 from portal.core.actor import Actor
 from portal.core.encryption import create_cipher
 from portal.core.errors import Conflict, FieldError, ValidationError

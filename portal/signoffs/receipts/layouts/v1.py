@@ -19,8 +19,9 @@ from typing import Any, Final
 from portal.core.digest import canonical_json
 from portal.core.i18n.messages import get_localized_text
 from portal.document import document
+from portal.document.diff import DiffKind, DiffPiece
 from portal.document.markup import SpanKind, parse_spans
-from portal.document.redline import DiffKind, DiffPiece, RedlineRow
+from portal.document.redline import RedlineRow
 from portal.document.redline_pdf import (
     FRAME,
     INK,

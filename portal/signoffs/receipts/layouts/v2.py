@@ -11,10 +11,11 @@ from itertools import groupby
 from typing import Any
 
 from portal.document.blocks import group_rows
+from portal.document.diff import DiffKind, DiffPiece
 from portal.document.document import Block, BlockKind, Document
 from portal.document.inline import Run, parse_inline
 from portal.document.lists import format_label
-from portal.document.redline import DiffKind, DiffPiece, RedlineRow
+from portal.document.redline import RedlineRow
 from portal.signoffs.receipts.layouts import v1
 from portal.signoffs.receipts.layouts.v1_labels import Wording
 from portal.signoffs.receipts.layouts.v2_labels import WordingV2

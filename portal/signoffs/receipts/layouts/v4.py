@@ -10,8 +10,9 @@ from dataclasses import asdict, dataclass
 from functools import partial
 from typing import Any, Final
 
+from portal.document.diff import DiffKind, DiffPiece
 from portal.document.document import Document
-from portal.document.redline import DiffKind, DiffPiece, RedlineRow
+from portal.document.redline import RedlineRow
 from portal.signoffs.receipts.document import get_printed_person, is_sign_on
 from portal.signoffs.receipts.layouts import v1, v2, v3
 from portal.signoffs.receipts.layouts.v1_labels import Wording

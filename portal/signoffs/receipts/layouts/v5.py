@@ -12,8 +12,9 @@ from datetime import date
 from functools import partial
 from typing import Any, Final
 
+from portal.document.diff import DiffKind, DiffPiece
 from portal.document.document import Block, BlockKind, Document
-from portal.document.redline import DiffKind, DiffPiece, RedlineRow
+from portal.document.redline import RedlineRow
 from portal.signoffs.receipts.document import get_printed_person, is_sign_on
 from portal.signoffs.receipts.layouts import v1, v2, v3, v4
 from portal.signoffs.receipts.layouts.v1_labels import Wording
