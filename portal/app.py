@@ -16,7 +16,7 @@ from sqlalchemy.exc import OperationalError
 from werkzeug.middleware.proxy_fix import ProxyFix
 from whitenoise import WhiteNoise
 
-from portal import cli, db, hooks
+from portal import cli, db
 from portal.api import routes as rest_api
 from portal.api import views as api
 from portal.audit import log
@@ -76,6 +76,15 @@ from portal.web.jinja.filters import finalize
 from portal.web.kept_files import restore_files
 from portal.web.layout import NavigationItem
 from portal.web.submissions import guard as submissions
+from portal.wiring.association import get_association_context
+from portal.wiring.callbacks import (
+    create_hooks,
+    install_link_holders,
+    install_preflight,
+    install_withheld_search,
+)
+from portal.wiring.current_user import load_user
+from portal.wiring.mail import create_mailer
 from portal.worker import make_worker, make_workers
 from portal.works import views as works
 
@@ -138,7 +147,7 @@ def create_app(settings: Settings | None = None) -> Flask:
     )
     _configure(app, settings)
     app.extensions |= {
-        EXTENSION_KEY: hooks.create_hooks(installation),
+        EXTENSION_KEY: create_hooks(installation),
         SETTINGS_KEY: settings,
         INSTALLATION_KEY: installation,
         LOG_SIGNER_KEY: installation.log_key,
@@ -147,14 +156,14 @@ def create_app(settings: Settings | None = None) -> Flask:
         "rensho-workers": partial(make_workers, installation),
         "rensho-make-worker": make_worker,
     }
-    mailer.configure_mailer(hooks.create_mailer(installation))
-    hooks.install_preflight(installation)
-    hooks.install_link_holders()
-    hooks.install_withheld_search()
+    mailer.configure_mailer(create_mailer(installation))
+    install_preflight(installation)
+    install_link_holders()
+    install_withheld_search()
     _init_request_handling(app)
     layout.init(app, settings)
     layout.NAVIGATION[:] = NAVIGATION
-    app.context_processor(hooks.get_association_context)
+    app.context_processor(get_association_context)
     for feature in FEATURES:
         app.register_blueprint(feature.bp)
     metrics = monitoring.start_metrics(settings)
@@ -238,7 +247,7 @@ def _init_request_handling(app: Flask) -> None:
     FormProtection(app)
     login = LoginManager(app)
     login.session_protection = None  # The session table decides which sessions are valid.
-    login.user_loader(hooks.load_user)
+    login.user_loader(load_user)
     app.before_request(link_auth.activate_stored_session)
     app.before_request(company_binding.check_company)
     app.before_request(resume.offer_new_code)

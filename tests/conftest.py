@@ -21,7 +21,7 @@ from flask import Flask
 from hypothesis import HealthCheck, settings
 from xdist.scheduler import LoadFileScheduling
 
-from portal import db, hooks
+from portal import db
 from portal.config.settings import ROOT
 from portal.core.actor import Actor, StepUpProof
 from portal.core.ids import new_id
@@ -31,6 +31,7 @@ from portal.models import load_models
 from portal.notifications import mailer
 from portal.notifications.delivery import InboxMailer
 from portal.signoffs.rounds import preflight
+from portal.wiring.callbacks import install_link_holders, install_preflight, install_withheld_search
 from tests.letters.world import copy_app_keys, open_test_installation
 from tests.support.column_limits import add_column_limits
 from tests.support.network import no_network  # noqa: F401 - autouse: blocks network access
@@ -151,9 +152,9 @@ def reset_application_hooks(default_installation: Installation) -> Iterator[None
 
     That mailer would sign the next database's log with the application's key when it sends a receipt.
     """
-    hooks.install_preflight(default_installation)
-    hooks.install_link_holders()
-    hooks.install_withheld_search()
+    install_preflight(default_installation)
+    install_link_holders()
+    install_withheld_search()
     yield
     mailer.configure_mailer(None)
 

@@ -1,6 +1,6 @@
 """Email a member's people about a campaign: its users, and those who act through a personal link.
 
-Personal links and signers belong to `portal.signoffs`, a higher layer. `portal.hooks` connects the two.
+Personal links and signers belong to `portal.signoffs`, a higher layer. `portal.wiring` connects the two.
 """
 
 from __future__ import annotations

@@ -13,12 +13,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.campaigns.models import (
-    PARTICIPATION_TRANSITIONS,
-    Campaign,
-    Participation,
-    ParticipationState,
-)
+from portal.campaigns.models import PARTICIPATION_TRANSITIONS, Campaign, Participation, ParticipationState
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, NotFound

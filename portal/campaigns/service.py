@@ -13,18 +13,8 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns.annex_changes import record_annex_change
-from portal.campaigns.letter_options import (
-    LetterOptions,
-    load_letter_options,
-    parse_letter_options,
-)
-from portal.campaigns.models import (
-    STAGE_TRANSITIONS,
-    Campaign,
-    Participation,
-    Stage,
-    StageMove,
-)
+from portal.campaigns.letter_options import LetterOptions, load_letter_options, parse_letter_options
+from portal.campaigns.models import STAGE_TRANSITIONS, Campaign, Participation, Stage, StageMove
 from portal.campaigns.recipients import (
     is_name_missing,
     is_same_or_respelled,

@@ -35,9 +35,7 @@ from portal.correspondence.dto import (
     build_delivery_view,
     build_response_view,
 )
-from portal.correspondence.inquiries import (
-    list_campaign_inquiries,
-)
+from portal.correspondence.inquiries import list_campaign_inquiries
 from portal.correspondence.models import (
     DELIVERY_TRANSITIONS,
     Delivery,
@@ -49,11 +47,7 @@ from portal.correspondence.models import (
     MemberAccessSetting,
     Response,
 )
-from portal.correspondence.visibility import (
-    get_member_access,
-    get_reader_access,
-    require_participant,
-)
+from portal.correspondence.visibility import get_member_access, get_reader_access, require_participant
 from portal.drafting.service import load_letter, may_read_letter
 from portal.drafting.tracked_requests import mark_demands
 from portal.letters import service as letters

@@ -13,15 +13,7 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.document import blocks as structure
 from portal.document import lists
-from portal.document.blocks import (
-    DEMAND_STYLE,
-    HEAD_KINDS,
-    Entry,
-    Heading,
-    ListNode,
-    QuoteNode,
-    TableNode,
-)
+from portal.document.blocks import DEMAND_STYLE, HEAD_KINDS, Entry, Heading, ListNode, QuoteNode, TableNode
 from portal.document.document import Block, BlockKind, BodyImage, Section, SubjectStyle
 from portal.document.inline import Run, join_text, parse_inline, write_inline, write_paragraphs
 from portal.document.plain_text import ParsedText, parse_source, remove_ids, text_to_source

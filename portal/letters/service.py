@@ -32,14 +32,7 @@ from portal.letters.dto import (
     PublicLetterPage,
     RegisterEntry,
 )
-from portal.letters.models import (
-    IN_FORCE_STATES,
-    TRANSITIONS,
-    ArchivalCopy,
-    Edition,
-    Issue,
-    IssueState,
-)
+from portal.letters.models import IN_FORCE_STATES, TRANSITIONS, ArchivalCopy, Edition, Issue, IssueState
 from portal.letters.preflight.publication import list_narrowed_entries, require_publication_confirmed
 from portal.letters.register import case_names, emails, queries
 from portal.letters.register.addenda import LetterAddenda

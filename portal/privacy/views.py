@@ -12,13 +12,7 @@ from wtforms import HiddenField, IntegerField
 from wtforms.validators import InputRequired, NumberRange
 
 from portal import db
-from portal.core.errors import (
-    Conflict,
-    NotFound,
-    RateLimitExceeded,
-    StepUpRequiredError,
-    ValidationError,
-)
+from portal.core.errors import Conflict, NotFound, RateLimitExceeded, StepUpRequiredError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.lib.storage.pending_uploads import PendingUploadStore

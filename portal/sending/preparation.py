@@ -17,9 +17,7 @@ from portal.drafting import working_copy
 from portal.drafting.discussion.discarded import reopen_discarded
 from portal.members.registry.service import create_member, edit_member, get_default_country
 from portal.members.registry.validation import MemberRow, get_member_row_errors
-from portal.sending.drafts import (
-    to_campaign_title,
-)
+from portal.sending.drafts import to_campaign_title
 from portal.sending.matching import Match, build_member_row
 from portal.sending.review import Review, needs_note
 from portal.signoffs.rounds.closing import close_round_if_due

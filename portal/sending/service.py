@@ -22,9 +22,7 @@ from portal.members.contact_language import guess_contact_language
 from portal.members.invitations.service import check_not_already_invited, create_invitation
 from portal.members.invitations.signers import Invitee
 from portal.members.people.replacement import AccountChoice
-from portal.sending.drafts import (
-    delete_signers,
-)
+from portal.sending.drafts import delete_signers
 from portal.sending.matching import Match, inspect_signers, match_signers
 from portal.sending.missing_names import MissingName, store_missing_names
 from portal.sending.preparation import (

@@ -26,12 +26,7 @@ from portal.signoffs.answers import merged_entries
 from portal.signoffs.answers.narrowing import get_narrowed_answers
 from portal.signoffs.answers.recording import build_receipt_view
 from portal.signoffs.corrections.amendment_rules import AnswerValidity
-from portal.signoffs.dto import (
-    ReceiptView,
-    RollLine,
-    RoundView,
-    SignoffView,
-)
+from portal.signoffs.dto import ReceiptView, RollLine, RoundView, SignoffView
 from portal.signoffs.models import RollEntry, Round, RoundState, Signoff, Visibility
 from portal.signoffs.quorum.evaluation import Tally
 from portal.signoffs.receipts import document

@@ -24,12 +24,7 @@ from portal.signoffs.corrections.amendment_rules import (
 )
 from portal.signoffs.corrections.models import Objection
 from portal.signoffs.corrections.recipient_only import find_lapsed, store_lapsed
-from portal.signoffs.dto import (
-    ReservationView,
-    RollLine,
-    RoundView,
-    SignoffView,
-)
+from portal.signoffs.dto import ReservationView, RollLine, RoundView, SignoffView
 from portal.signoffs.models import (
     SUPPORTER_KIND,
     Decision,
@@ -40,14 +35,7 @@ from portal.signoffs.models import (
     Signoff,
     is_deferred,
 )
-from portal.signoffs.quorum.evaluation import (
-    Tally,
-    Verdict,
-    VoteChoice,
-    Voter,
-    counts_works,
-    evaluate_quorum,
-)
+from portal.signoffs.quorum.evaluation import Tally, Verdict, VoteChoice, Voter, counts_works, evaluate_quorum
 from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.rounds.queries import build_round_view, get_round_row, list_amendments
 from portal.signoffs.rounds.signed_names import get_signed_roll

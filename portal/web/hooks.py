@@ -1,6 +1,6 @@
 """Callbacks through which lower layers use features that they may not import.
 
-`portal.hooks` implements them, and the application factory installs them.
+`portal.wiring` implements them, and the application factory installs them.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ EXTENSION_KEY: Final = "rensho-hooks"
 
 @dataclass(frozen=True)
 class Hooks:
-    """Each callback is documented on the function of the same name in `portal.hooks`."""
+    """Each callback is documented on the function of the same name in `portal.wiring`."""
 
     # Sessions and step-up authentication
     get_token_state: Callable[[str], str]

@@ -5,8 +5,8 @@ import shutil
 import pytest
 
 from portal import db
-from portal.hooks import install_preflight
 from portal.notifications import mailer
+from portal.wiring.callbacks import install_preflight
 from tests.api import scenario
 from tests.application.html_checks import ValidatingClient
 from tests.support import db_snapshots

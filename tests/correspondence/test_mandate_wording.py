@@ -8,10 +8,10 @@ from portal import db
 from portal.core.errors import Conflict
 from portal.correspondence.escalation import mandates
 from portal.correspondence.escalation import service as escalation
-from portal.hooks import install_preflight
 from portal.letters.issuance import service as issuance
 from portal.letters.preflight import service as preflight
 from portal.signoffs import consents
+from portal.wiring.callbacks import install_preflight
 from tests.signoffs.scenario import AT
 
 DENIALS = {

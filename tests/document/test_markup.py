@@ -3,12 +3,7 @@
 import pytest
 from hypothesis import strategies as st
 
-from portal.document.markup import (
-    Span,
-    SpanKind,
-    check_marks,
-    parse_spans,
-)
+from portal.document.markup import Span, SpanKind, check_marks, parse_spans
 
 WORDS, EMPHASIS, NOTE = SpanKind.words, SpanKind.emphasis, SpanKind.note
 SIGNS = st.text(st.sampled_from("ab 、会*^[]\\1"), min_size=1, max_size=12)

@@ -10,7 +10,6 @@ from portal.audit.models import LogEntry
 from portal.core.actor import system_actor
 from portal.core.errors import Forbidden
 from portal.core.permissions import Role
-from portal.hooks import is_email_relevant, reissue_email
 from portal.members.invitations import service as invitations
 from portal.members.models import Member, Seat
 from portal.notifications import outbox
@@ -18,6 +17,7 @@ from portal.notifications.failures import resend
 from portal.notifications.models import Message, MessageState
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.links import open_link
+from portal.wiring.mail import is_email_relevant, reissue_email
 from tests.conftest import make_actor
 from tests.signoffs.conftest import make_scenario
 from tests.signoffs.requests.helpers import (

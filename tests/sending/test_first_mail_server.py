@@ -7,7 +7,7 @@ from unittest import mock
 import pytest
 import sqlalchemy as sa
 
-from portal import db, hooks
+from portal import db
 from portal.core.permissions import Role
 from portal.members.invitations.reminders import correct_invitation_email
 from portal.members.invitations.service import invite_person, revoke_invitation
@@ -17,6 +17,7 @@ from portal.notifications.failures.resend import ResendPolicy, reissue_test_inbo
 from portal.notifications.failures.warning import get_mail_warning
 from portal.notifications.models import Message
 from portal.signoffs.requests import service as requests
+from portal.wiring.mail import is_email_relevant, reissue_email
 from tests.application.small_app import client_of, submit
 from tests.support.servers import free_port
 
@@ -56,7 +57,7 @@ def test_expired_and_rehearsed_emails_stay_in_the_test_inbox(office, is_rehearsa
     invite(office, "kim@ha.example")
     deliver_due(office.staff.at)
     later = replace(office.staff, at=office.staff.at + timedelta(days=days))
-    db.run(reissue_test_inbox, later, policy=ResendPolicy(hooks.is_email_relevant, hooks.reissue_email))
+    db.run(reissue_test_inbox, later, policy=ResendPolicy(is_email_relevant, reissue_email))
     assert len(office.column(QUEUED)) == count
 
 
@@ -80,9 +81,7 @@ def test_emails_queued_by_an_earlier_version_stay_in_the_test_inbox(office):
     office.send()
     deliver_due(office.staff.at)
     db.run(remove_markers, office.staff)
-    db.run(
-        reissue_test_inbox, office.staff, policy=ResendPolicy(hooks.is_email_relevant, hooks.reissue_email)
-    )
+    db.run(reissue_test_inbox, office.staff, policy=ResendPolicy(is_email_relevant, reissue_email))
     assert office.column(QUEUED) == []
 
 

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from flask import Flask
 from sqlalchemy.orm import Session
 
-from portal import db, hooks
+from portal import db
 from portal.core.actor import Actor, Factor, FactorKind, StepUpProof, system_actor
 from portal.core.permissions import Permission
 from portal.identity.mfa import service as mfa
@@ -16,6 +16,7 @@ from portal.identity.mfa import totp
 from portal.identity.models import Person, Totp
 from portal.identity.sessions import SessionGrant, open_session
 from portal.web.hooks import EXTENSION_KEY
+from portal.wiring.callbacks import create_hooks
 
 
 def two_factors(at: datetime) -> tuple[Factor, Factor]:
@@ -78,4 +79,4 @@ def bypass_step_up(app: Flask) -> None:
 
 def restore_step_up(app: Flask) -> None:
     """Undo `bypass_step_up`, so that binding actions require step-up authentication again."""
-    app.extensions[EXTENSION_KEY] = hooks.create_hooks(app.extensions["rensho-house"])
+    app.extensions[EXTENSION_KEY] = create_hooks(app.extensions["rensho-house"])

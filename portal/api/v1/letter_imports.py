@@ -6,11 +6,7 @@ from typing import Annotated
 from pydantic import Field
 
 from portal import db
-from portal.api.rest.schemas import (
-    RequestModel,
-    ResponseModel,
-    Upload,
-)
+from portal.api.rest.schemas import RequestModel, ResponseModel, Upload
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import get_localized_text
 from portal.core.permissions import Permission

@@ -18,11 +18,7 @@ from portal.core.letter.statements import is_statement
 from portal.correspondence.chronology import Chronology
 from portal.correspondence.demand_status import DemandStatus
 from portal.correspondence.escalation.complaint import quote_complaint
-from portal.correspondence.escalation.narrative import (
-    format_day,
-    iter_demand_history,
-    iter_history,
-)
+from portal.correspondence.escalation.narrative import format_day, iter_demand_history, iter_history
 from portal.document.blocks import Heading, build_sections
 from portal.document.document import Block, BlockKind, Document, Section
 from portal.document.inline import escape_inline, to_plain_text

@@ -11,10 +11,7 @@ from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.letter.annexes import AnnexLetters, assign_annex_letters
 from portal.correspondence.demand_status import Assessment, DemandStatus
 from portal.correspondence.escalation.documents import EscalationCase, build_paragraphs, join_sentences
-from portal.correspondence.escalation.narrative import (
-    format_day,
-    is_answer_missing,
-)
+from portal.correspondence.escalation.narrative import format_day, is_answer_missing
 from portal.document.blocks import LIST_KINDS, OPENING_ID, Entry, Heading, build_sections, list_entries
 from portal.document.document import MAX_SUBJECT, Block, BlockKind, Document, document_from_json
 from portal.document.inline import escape_inline, to_plain_text

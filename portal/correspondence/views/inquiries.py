@@ -20,13 +20,7 @@ from portal.correspondence.inquiries import (
     require_inquirer,
 )
 from portal.correspondence.signatories import find_naming, list_signatory_members
-from portal.correspondence.views.base import (
-    STATE_LABELS,
-    STATE_TONES,
-    bp,
-    send_attachment,
-    store_upload,
-)
+from portal.correspondence.views.base import STATE_LABELS, STATE_TONES, bp, send_attachment, store_upload
 from portal.members.registry.service import roll_members
 from portal.web.access import route
 from portal.web.context import current_actor, current_language

@@ -38,10 +38,7 @@ from portal.document.transfers import group_transfers
 from portal.drafting import service
 from portal.drafting.discussion.passages import get_language_text
 from portal.drafting.discussion.policy import load_uncleared_holds
-from portal.drafting.discussion.proposal_queries import (
-    change_from_json,
-    get_source_after_change,
-)
+from portal.drafting.discussion.proposal_queries import change_from_json, get_source_after_change
 from portal.drafting.models import Proposal, ProposalState
 
 

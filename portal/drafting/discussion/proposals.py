@@ -14,13 +14,7 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
-from portal.document.edits import (
-    ChangeKind,
-    EditConflict,
-    TextChange,
-    apply_changes,
-    get_passage_source,
-)
+from portal.document.edits import ChangeKind, EditConflict, TextChange, apply_changes, get_passage_source
 from portal.document.plain_text import ParsedText
 from portal.document.validation import check_block_text, check_heading_text
 from portal.drafting import service

@@ -15,15 +15,7 @@ from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.letter.recipient_lines import list_recipient_blocks
 from portal.core.permissions import Permission
 from portal.document.blocks import list_entries
-from portal.document.document import (
-    LANGUAGE,
-    MAX_SUBJECT,
-    Block,
-    BlockKind,
-    Document,
-    Section,
-    SubjectStyle,
-)
+from portal.document.document import LANGUAGE, MAX_SUBJECT, Block, BlockKind, Document, Section, SubjectStyle
 from portal.document.inline import to_plain_text
 from portal.document.plain_text import SourceParser, parse_document
 from portal.document.validation import validate_document

@@ -58,12 +58,7 @@ from portal.web.form_recovery import SavedForm, capture_form, get_return_path, l
 from portal.web.hooks import get_hooks
 from portal.web.local_access import is_demo_available
 from portal.web.parameters import validate_local_path
-from portal.web.responses import (
-    flash_and_redirect,
-    handle_portal_error,
-    make_download_response,
-    wants_json,
-)
+from portal.web.responses import flash_and_redirect, handle_portal_error, make_download_response, wants_json
 
 _DEVICES = {
     "iPhone": "iPhone",

@@ -12,11 +12,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import (
-    Actor,
-    Factor,
-    FactorKind,
-)
+from portal.core.actor import Actor, Factor, FactorKind
 from portal.core.digest import hash_token
 from portal.core.errors import Conflict, FieldError, NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import msg
@@ -28,10 +24,7 @@ from portal.identity.sessions import open_session
 from portal.identity.sso.login import SsoInvitation
 from portal.members.authority_rules import MAX_REASON
 from portal.members.dto import AcceptedInvitation, InvitationView, SeatView
-from portal.members.invitations.dto import (
-    build_invitation_view,
-    find_account,
-)
+from portal.members.invitations.dto import build_invitation_view, find_account
 from portal.members.invitations.revocation import describe_invitation, revoke_locked_invitation
 from portal.members.invitations.service import (
     get_invitee_name_error,
@@ -39,11 +32,7 @@ from portal.members.invitations.service import (
     select_open_invitations,
 )
 from portal.members.models import INVITATION_MOVES, Invitation, InvitationLink, InvitationState, Member
-from portal.members.seats.service import (
-    end_handed_over_seat,
-    list_person_seats,
-    make_seat,
-)
+from portal.members.seats.service import end_handed_over_seat, list_person_seats, make_seat
 
 _TOKEN: Final = re.compile(r"[A-Za-z0-9_-]{43}", re.ASCII)
 

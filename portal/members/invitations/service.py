@@ -19,12 +19,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import (
-    Actor,
-    require_permission,
-    step_up_binding,
-    step_up_binding_with_input,
-)
+from portal.core.actor import Actor, require_permission, step_up_binding, step_up_binding_with_input
 from portal.core.digest import hash_token
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LANGUAGES, SOURCE_LANGUAGE, LazyMessage, msg
@@ -34,24 +29,14 @@ from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.identity.people.service import find_person, get_people, get_person_name_error
 from portal.members.authority_rules import BINDING_ROLES, is_same_person_name
 from portal.members.dto import InvitationView
-from portal.members.invitations.dto import (
-    build_invitation_view,
-    build_invitation_views,
-)
+from portal.members.invitations.dto import build_invitation_view, build_invitation_views
 from portal.members.invitations.revocation import (
     can_join_without_account,
     message_key,
     revoke_locked_invitation,
     revoke_staff_invitations,
 )
-from portal.members.models import (
-    OFFERS_SEAT,
-    Association,
-    Invitation,
-    InvitationState,
-    Member,
-    Seat,
-)
+from portal.members.models import OFFERS_SEAT, Association, Invitation, InvitationState, Member, Seat
 from portal.members.registry.service import edit_member, load_member, member_names
 from portal.members.registry.validation import MemberRow
 from portal.members.seats.safeguards import lock_administrators

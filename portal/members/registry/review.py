@@ -27,9 +27,7 @@ from portal.members.registry.export import get_member_cells
 from portal.members.registry.importer import Comparison
 from portal.members.registry.questions import Question
 from portal.members.registry.review_companies import CompanyReview, CompanyReviewer, Decisions
-from portal.members.registry.review_people import (
-    PersonReview,
-)
+from portal.members.registry.review_people import PersonReview
 from portal.table_imports.tables.choices import ImportChoices
 from portal.table_imports.tables.report import ImportReport
 

@@ -9,13 +9,7 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import (
-    Conflict,
-    Forbidden,
-    RateLimitExceeded,
-    StepUpRequiredError,
-    ValidationError,
-)
+from portal.core.errors import Conflict, Forbidden, RateLimitExceeded, StepUpRequiredError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.members.accounts import (

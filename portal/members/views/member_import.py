@@ -24,11 +24,7 @@ from portal.core.errors import (
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.members.dto import MemberView
-from portal.members.forms.registry import (
-    ConfirmMemberImportForm,
-    MemberForm,
-    MemberImportForm,
-)
+from portal.members.forms.registry import ConfirmMemberImportForm, MemberForm, MemberImportForm
 from portal.members.forms.replacement import ReplacementForm
 from portal.members.registry.applying import store_review
 from portal.members.registry.columns import MAX_BYTES, MEMBERS_SCHEMA

@@ -6,17 +6,11 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import (
-    Conflict,
-    FieldError,
-    ValidationError,
-)
+from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.members.dto import MemberView
-from portal.members.forms.registry import (
-    MemberForm,
-)
+from portal.members.forms.registry import MemberForm
 from portal.members.registry.service import (
     create_member,
     edit_member,

@@ -38,12 +38,7 @@ from portal.members.seats.service import (
     require_administrator,
 )
 from portal.members.setup.officers import get_self_appointment_error
-from portal.members.views.base import (
-    bp,
-    get_default_mail_language,
-    redirect_to_seats,
-    switch_seat,
-)
+from portal.members.views.base import bp, get_default_mail_language, redirect_to_seats, switch_seat
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.mail_notices import describe_sending

@@ -8,13 +8,7 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import (
-    Conflict,
-    FieldError,
-    RateLimitExceeded,
-    StepUpRequiredError,
-    ValidationError,
-)
+from portal.core.errors import Conflict, FieldError, RateLimitExceeded, StepUpRequiredError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.identity.sso.diagnostics import ProviderTestResult, probe_provider

@@ -27,18 +27,8 @@ from portal.signoffs.answers import company_names, reversals
 from portal.signoffs.answers.narrowing import narrow_signoff_rows
 from portal.signoffs.consents import Consents
 from portal.signoffs.dto import ReceiptView, RollLine, RoundView
-from portal.signoffs.models import (
-    SUPPORTER_KIND,
-    Decision,
-    Reservation,
-    ReservationState,
-    RollEntry,
-    Signoff,
-)
-from portal.signoffs.preconditions import (
-    SubmissionRef,
-    get_current_digests,
-)
+from portal.signoffs.models import SUPPORTER_KIND, Decision, Reservation, ReservationState, RollEntry, Signoff
+from portal.signoffs.preconditions import SubmissionRef, get_current_digests
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.labels import format_printed_person
 from portal.signoffs.rounds.deferral import require_not_carried

@@ -24,9 +24,7 @@ from portal.signoffs.corrections.amendment_rules import AnswerValidity
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import Decision
 from portal.signoffs.offline.models import OfflineAnswer, OfflineAnswerOutcome
-from portal.signoffs.preconditions import (
-    get_removal_error,
-)
+from portal.signoffs.preconditions import get_removal_error
 
 
 @dataclass(frozen=True)

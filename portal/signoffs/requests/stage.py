@@ -25,11 +25,7 @@ from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import SUPPORTER_KIND, RollEntry, Round
 from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.rounds.frame import (
-    get_assurance,
-    has_schedule,
-    restrict_to_supporter,
-)
+from portal.signoffs.rounds.frame import get_assurance, has_schedule, restrict_to_supporter
 from portal.signoffs.rounds.outstanding import list_withdrawn_ids
 from portal.signoffs.rounds.queries import build_round_view, list_letter_rounds
 

@@ -41,10 +41,7 @@ from portal.signoffs.models import (
 from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.rounds import progress
-from portal.signoffs.rounds.queries import (
-    build_round_view,
-    list_roll_member_ids,
-)
+from portal.signoffs.rounds.queries import build_round_view, list_roll_member_ids
 from portal.signoffs.signed_works import snapshots
 from portal.signoffs.signed_works.entries import get_signatures
 

@@ -22,19 +22,11 @@ from portal.signoffs import tally
 from portal.signoffs.answers.narrowing import get_narrowed_answers
 from portal.signoffs.corrections.amendment_rules import AnswerValidity
 from portal.signoffs.dto import CountersignatureView, IssuanceSnapshot, RoundView
-from portal.signoffs.models import (
-    CountersigningState,
-    Round,
-    RoundState,
-)
+from portal.signoffs.models import CountersigningState, Round, RoundState
 from portal.signoffs.offline.queries import require_no_pending_withdrawal
 from portal.signoffs.quorum.evaluation import Verdict
 from portal.signoffs.quorum.rules import describe_quorum_rule
-from portal.signoffs.rounds.queries import (
-    build_round_view,
-    find_carried_row,
-    get_round_row,
-)
+from portal.signoffs.rounds.queries import build_round_view, find_carried_row, get_round_row
 from portal.signoffs.rounds.signed_names import get_signed_roll
 from portal.signoffs.signed_works import changes
 

@@ -1,6 +1,6 @@
 """The hook through which a round checks that its letter could be issued.
 
-`portal.letters.preflight` does the work, but is in a higher layer. `portal.hooks` connects the two.
+`portal.letters.preflight` does the work, but is in a higher layer. `portal.wiring` connects the two.
 """
 
 from __future__ import annotations

@@ -15,12 +15,7 @@ from portal.core.i18n.messages import msg
 from portal.drafting import service as drafting
 from portal.signoffs.corrections.amendment_rules import AmendmentView, RecipientChange
 from portal.signoffs.corrections.models import Amendment, Correction
-from portal.signoffs.dto import (
-    CountersignatureView,
-    CountersigningView,
-    RollLine,
-    RoundView,
-)
+from portal.signoffs.dto import CountersignatureView, CountersigningView, RollLine, RoundView
 from portal.signoffs.models import (
     IS_MEMBER,
     SUPPORTER_KIND,

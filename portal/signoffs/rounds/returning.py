@@ -14,12 +14,7 @@ from portal.core.state_machine import transition
 from portal.members.registry.service import include_merge_targets
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import RoundView
-from portal.signoffs.models import (
-    COUNTERSIGNING_TRANSITIONS,
-    Countersigning,
-    CountersigningState,
-    Round,
-)
+from portal.signoffs.models import COUNTERSIGNING_TRANSITIONS, Countersigning, CountersigningState, Round
 from portal.signoffs.rounds import deferral
 from portal.signoffs.rounds.queries import (
     build_round_view,

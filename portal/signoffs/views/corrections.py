@@ -34,11 +34,7 @@ from portal.signoffs.rounds import case_queries, frame
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.seat_check import is_same_person
 from portal.signoffs.sign_on.lifecycle import list_recipient_only_requests
-from portal.signoffs.views.base import (
-    bp,
-    needs_colleague,
-    refresh_shown_field,
-)
+from portal.signoffs.views.base import bp, needs_colleague, refresh_shown_field
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.forms import StepUpForm

@@ -15,11 +15,7 @@ from portal.core.permissions import Permission
 from portal.signoffs import service
 from portal.signoffs.answers.reservations import answer_reservation
 from portal.signoffs.corrections import edits
-from portal.signoffs.forms.answers import (
-    CancelRoundForm,
-    ReminderForm,
-    ReservationAnswerForm,
-)
+from portal.signoffs.forms.answers import CancelRoundForm, ReminderForm, ReservationAnswerForm
 from portal.signoffs.models import Visibility
 from portal.signoffs.requests import overview
 from portal.signoffs.requests import service as requests

@@ -6,13 +6,7 @@ from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.table_imports.spreadsheets.csv_reader import parse_text, read_csv
-from portal.table_imports.spreadsheets.table import (
-    MAX_BYTES,
-    ReadError,
-    ReadOptions,
-    Table,
-    TooManyRowsError,
-)
+from portal.table_imports.spreadsheets.table import MAX_BYTES, ReadError, ReadOptions, Table, TooManyRowsError
 from portal.table_imports.spreadsheets.workbook_reader import read_sheets
 
 

@@ -58,10 +58,7 @@ from portal.works.matching.keys import SharedWork
 from portal.works.models import SubmittedWork
 from portal.works.repository import to_work_row
 from portal.works.submissions.overlaps import find_numbers_by_key
-from portal.works.submissions.service import (
-    key_hash,
-    load_rows_by_submission,
-)
+from portal.works.submissions.service import key_hash, load_rows_by_submission
 
 MAX_SHARE_ANSWERS: Final = 5
 """How often a member may declare its share of a work. Unlimited probing would reveal the others' shares."""

@@ -15,19 +15,11 @@ from typing import Final
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.table_imports.tables.values import dates
 from portal.table_imports.tables.values.numbers import parse_share
-from portal.table_imports.tables.values.text import (
-    fold_text,
-    is_negation,
-)
+from portal.table_imports.tables.values.text import fold_text, is_negation
 from portal.works.fields.cell_text import MAX_URL, CellError, is_blank
 from portal.works.fields.columns import load_synonyms
 from portal.works.fields.territories import UnknownTerritoryError, parse_territory_list
-from portal.works.fields.work import (
-    HolderRole,
-    WorkKind,
-    WorkListing,
-    WorkRight,
-)
+from portal.works.fields.work import HolderRole, WorkKind, WorkListing, WorkRight
 
 # --- URLs ---
 

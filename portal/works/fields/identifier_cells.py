@@ -9,10 +9,7 @@ from typing import Final
 
 from portal.core.i18n.messages import LazyMessage
 from portal.table_imports.tables.values.numbers import is_scientific_notation
-from portal.table_imports.tables.values.text import (
-    clean_text,
-    strip_formula_guard,
-)
+from portal.table_imports.tables.values.text import clean_text, strip_formula_guard
 from portal.works.fields.cell_text import CellError, is_blank
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import (

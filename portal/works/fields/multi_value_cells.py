@@ -14,20 +14,10 @@ from babel.core import Locale
 
 from portal.core.i18n.messages import msg
 from portal.table_imports.tables.values.numbers import parse_share
-from portal.table_imports.tables.values.text import (
-    fold_text,
-    is_ditto,
-    is_negation,
-    is_placeholder,
-)
+from portal.table_imports.tables.values.text import fold_text, is_ditto, is_negation, is_placeholder
 from portal.works.fields.cell_text import MAX_TEXT, CellError, is_blank
 from portal.works.fields.columns import load_synonyms
-from portal.works.fields.work import (
-    CO_OWNER_SEPARATOR,
-    CoOwner,
-    OtherTitle,
-    TitleType,
-)
+from portal.works.fields.work import CO_OWNER_SEPARATOR, CoOwner, OtherTitle, TitleType
 
 MAX_CO_OWNERS: Final = 50
 MAX_CREATORS: Final = 50

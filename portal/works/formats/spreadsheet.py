@@ -52,11 +52,7 @@ from portal.works.formats.column_rules import (
 from portal.works.formats.confidential_remarks import may_be_confidential, says_confidential
 from portal.works.formats.default_kind import apply_default_kind
 from portal.works.formats.progress import RowProgressCallback, ignore_progress
-from portal.works.formats.row_validation import (
-    RawInvalidRow,
-    RowProblem,
-    RowValidator,
-)
+from portal.works.formats.row_validation import RawInvalidRow, RowProblem, RowValidator
 from portal.works.formats.unknown_header import map_works_table
 
 SMALL_ROWS: Final = 2_000

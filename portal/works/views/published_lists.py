@@ -39,12 +39,7 @@ from portal.works.forms import PublishedListForm
 from portal.works.published_lists import reading, service, tasks
 from portal.works.published_lists.result_pages import ResultIndex
 from portal.works.published_lists.service import Outcome, Result, list_results
-from portal.works.views.base import (
-    bp,
-    member_scope,
-    redirect_to_task,
-    render_page,
-)
+from portal.works.views.base import bp, member_scope, redirect_to_task, render_page
 
 _PATH: Final = "/campaigns/<campaign_id>/works/published-list"
 _TABLE: Final = TableSpec(

@@ -43,13 +43,7 @@ from portal.works.formats.spreadsheet import WorksImportOptions
 from portal.works.forms import ConfirmUploadForm, PasteForm, UploadForm
 from portal.works.lists import uploads
 from portal.works.lists.service import get_works_list
-from portal.works.views.base import (
-    bp,
-    is_for_statement,
-    member_scope,
-    redirect_to_task,
-    render_page,
-)
+from portal.works.views.base import bp, is_for_statement, member_scope, redirect_to_task, render_page
 from portal.works.views.lists import redirect_to_list_with_undo, render_list_page
 
 MAX_PREVIEW_ERRORS: Final = 50

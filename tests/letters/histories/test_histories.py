@@ -26,8 +26,8 @@ from flask.testing import FlaskClient
 from hypothesis import Phase, seed, settings
 from hypothesis.stateful import run_state_machine_as_test
 
-from portal.hooks import install_preflight
 from portal.notifications import mailer
+from portal.wiring.callbacks import install_preflight
 from tests.application.small_app import small_app
 from tests.conftest import ON_POSTGRES, copy_app_keys
 from tests.letters.histories.accounts_machine import AccountsMachine

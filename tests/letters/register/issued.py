@@ -11,10 +11,7 @@ from portal.letters import supplements
 from portal.letters.dto import IssueView
 from portal.letters.issuance import service as issuance
 from portal.signoffs.rounds.closing import close_round
-from tests.signoffs.requests.helpers import (
-    open_vote,
-    send_request,
-)
+from tests.signoffs.requests.helpers import open_vote, send_request
 from tests.signoffs.scenario import CONSENTS, SignoffScenario
 
 SILENT = "silent@company.example"

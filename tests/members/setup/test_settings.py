@@ -13,12 +13,12 @@ from portal.core.actor import Actor, system_actor
 from portal.core.assurance import Assurance
 from portal.core.errors import Forbidden, StepUpRequiredError
 from portal.core.permissions import Role
-from portal.hooks import _get_recipient_preferences
 from portal.members.dto import AssociationView
 from portal.members.registry.service import find_association, set_association
 from portal.members.seats.service import list_seats
 from portal.members.setup.officers import appoint_self_as_officer
 from portal.members.setup.settings import change_assurance, get_time_zone
+from portal.wiring.mail import _get_recipient_preferences
 from tests.identity.pages import Browser, small_app
 from tests.members.conftest import ASSOCIATION, PASSWORD, make_member
 from tests.support.sessions import restore_step_up

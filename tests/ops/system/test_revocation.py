@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from portal import db, hooks
+from portal import db
 from portal.core.actor import system_actor
 from portal.jobs.registry import JobRegistry, Lane
 from portal.letters.preflight.service import check_seal
@@ -13,6 +13,7 @@ from portal.ops import jobs
 from portal.ops.settings import changes, seals
 from portal.ops.settings.service import use_stored_settings
 from portal.ops.system.revocation import check_revocation, is_revocable
+from portal.wiring.callbacks import describe_seal
 from tests.letters.seal.pki import TwoTierCa
 from tests.letters.world import open_test_installation
 
@@ -40,7 +41,7 @@ def upload(installation, data: bytes) -> None:
 
 
 def get_problem(installation):
-    return hooks.describe_seal(installation, SYSTEM.at).problem
+    return describe_seal(installation, SYSTEM.at).problem
 
 
 @pytest.mark.variation

@@ -5,7 +5,7 @@ import json
 import pytest
 import sqlalchemy as sa
 
-from portal import db, hooks
+from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Factor, FactorKind
 from portal.core.errors import Conflict, Forbidden, NotFound, RateLimitExceeded, ValidationError
@@ -27,6 +27,7 @@ from portal.signoffs.requests.grants import declare_authority
 from portal.signoffs.rounds.closing import cancel_round
 from portal.tasks import service as tasks
 from portal.web.access import PUBLIC, get_endpoint_access
+from portal.wiring.current_user import load_user
 from portal.works.lists.signed import explain_list_lock
 from tests.application.rows import insert
 from tests.application.small_app import submit
@@ -89,7 +90,7 @@ def test_code_session_is_anonymous_outside_endpoint_allowlist(app, vote):
         with app.test_request_context() as context:
             context.request.url_rule = rule
             context.request.view_args = {name: ids[name] for name in rule.arguments & ids.keys()}
-            if user := hooks.load_user(session_grant.token):
+            if user := load_user(session_grant.token):
                 assert (user.roles, user.member_id) == ({Role.signatory}, vote.member_ids[0])
                 reached.add((rule.endpoint, get_endpoint_access(rule.endpoint)))
     assert {endpoint for endpoint, _access in reached} <= scope.ALLOWED_ENDPOINTS

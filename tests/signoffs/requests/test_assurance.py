@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from portal import db, hooks
+from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.assurance import Assurance
 from portal.core.errors import Forbidden, StepUpRequiredError
@@ -20,6 +20,7 @@ from portal.signoffs.receipts.layouts.v2_labels import WordingV2
 from portal.signoffs.requests.links import open_link
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.seat_check import needs_second_person
+from portal.wiring.step_up import find_recent_step_up
 from tests.application.small_app import submit
 from tests.signoffs.requests.helpers import (
     PASSWORD,
@@ -42,7 +43,7 @@ def find_proof(app, scenario, permission=Permission.signoff_place, minutes=1, pa
     """Return the proof that a session has this many minutes after signing in."""
     token = start_test_session(scenario.staff.person_id).token
     with app.test_request_context(path or f"/rounds/{scenario.round.id}/sign"):
-        return hooks.find_recent_step_up(token, permission, "about", anonymous_actor(minutes=minutes))
+        return find_recent_step_up(token, permission, "about", anonymous_actor(minutes=minutes))
 
 
 @pytest.mark.variation

@@ -7,12 +7,13 @@ import pytest
 import sqlalchemy as sa
 from flask_login import login_user
 
-from portal import db, hooks
+from portal import db
 from portal.notifications import mailer
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import Visibility
 from portal.signoffs.requests import service as requests
 from portal.web.context import current_actor
+from portal.wiring.current_user import load_user
 from portal.works.submissions.latest import get_latest_submission
 from tests.faults.clients import hidden_fields
 from tests.signoffs.requests.helpers import start_code_session
@@ -93,7 +94,7 @@ def get_answer(site, round_id, n=0):
 def actor_at(app, session_grant, path):
     """Return the session's actor at *path*, without a step-up proof."""
     with app.test_request_context(path):
-        if user := hooks.load_user(session_grant.token):
+        if user := load_user(session_grant.token):
             login_user(user)
         return current_actor()
 

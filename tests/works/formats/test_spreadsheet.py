@@ -14,14 +14,7 @@ from portal.table_imports.spreadsheets.table import ReadError
 from portal.table_imports.tables.values.text import is_ditto, is_placeholder
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import parse_identifier
-from portal.works.fields.work import (
-    CoOwner,
-    OtherTitle,
-    TitleType,
-    WorkKind,
-    WorkListing,
-    WorkRow,
-)
+from portal.works.fields.work import CoOwner, OtherTitle, TitleType, WorkKind, WorkListing, WorkRow
 from portal.works.formats.spreadsheet import read_works_file
 from portal.works.formats.spreadsheet_export import template_csv, write_csv, write_xlsx
 from tests.works.workbooks import HEADER_ROW, build_raw_xlsx, build_xlsx, xlsx_cell

@@ -8,13 +8,7 @@ from typing import Final
 
 from portal.core.letter.layouts import is_short_supplement
 from portal.letters.pdf.labels import format_count, get_language_name
-from portal.letters.pdf.page_template import (
-    INK,
-    WIDTH,
-    LayoutContext,
-    build_heading,
-    build_paragraph,
-)
+from portal.letters.pdf.page_template import INK, WIDTH, LayoutContext, build_heading, build_paragraph
 from portal.letters.pdf.parts.conventions import is_american
 from portal.letters.pdf.parts.signatory_labels import format_label
 from portal.letters.pdf.parts.signatory_rows import (

@@ -9,13 +9,7 @@ from itertools import groupby
 from math import sqrt
 from typing import Any, Final
 
-from portal.letters.pdf.page_template import (
-    A4,
-    INK,
-    WIDTH,
-    LayoutContext,
-    fit_image_size,
-)
+from portal.letters.pdf.page_template import A4, INK, WIDTH, LayoutContext, fit_image_size
 from portal.letters.pdf.parts.conventions import format_date, format_person_name
 from portal.letters.pdf.parts.signatory_labels import format_label
 from portal.letters.record.schema import Consent

@@ -1,0 +1,81 @@
+"""Step-up authentication, for accounts and for sessions that began with an emailed code."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from flask import request
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.core.actor import Actor, FactorKind, StepUpProof, get_code_request_id
+from portal.core.assurance import Assurance
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.identity.login.step_up import (
+    can_confirm_by_sso,
+    get_current_proof,
+    get_sign_in_proof,
+    get_step_up_factors,
+    perform_step_up,
+)
+from portal.identity.mfa.service import enrolled_factors
+from portal.identity.mfa.verification import SubmittedCredentials
+from portal.notifications.queue_status import get_pause
+from portal.signoffs.requests import codes, scope
+from portal.web import code_sessions
+
+
+def verify_step_up(
+    token: str, permission: Permission, about: str, given: Mapping[str, str], act: Actor
+) -> tuple[StepUpProof, str]:
+    """Verify the step-up credentials *given* for one action. Return the proof and the session's new token."""
+    if request_id := get_code_request_id(act.factors):
+        request_id = act.grant.request_id if act.grant else request_id  # A mailbox session has several.
+        if not given["code"]:
+            db.run(codes.send_request_code, act, request_id=request_id)
+            prompt = (
+                msg(
+                    "Email is delayed at the moment. "
+                    "If no code arrives in a few minutes, request a new one later."
+                )
+                if db.fetch(get_pause)
+                else msg("We have emailed you a code. Enter it to continue.")
+            )
+            raise ValidationError([FieldError("code", prompt)])
+        factor, renewed = codes.renew_code_session(
+            act, request_id=request_id, session_token=token, code=given["code"]
+        )
+        code_sessions.replace_token(token, renewed.token)
+        return StepUpProof(permission, about, factor.at, (factor,)), renewed.token
+    proof, renewed = perform_step_up(token, permission, about, SubmittedCredentials(**given), act)
+    return proof, renewed.token
+
+
+def find_recent_step_up(token: str, permission: Permission, about: str, act: Actor) -> StepUpProof | None:
+    """Return the unexpired step-up proof for exactly this action or, at Standard, of a recent sign-in."""
+
+    def find(session: Session, act: Actor) -> StepUpProof | None:
+        proof = get_current_proof(session, act, token=token, permission=permission, about=about)
+        if proof is None and _is_standard_page(session):
+            return get_sign_in_proof(session, act, token=token, permission=permission, about=about)
+        return proof
+
+    return db.read(find, act)
+
+
+def list_step_up_factors(token: str, permission: Permission, act: Actor) -> frozenset[FactorKind]:
+    """Return the factors that the session's user can use for step-up authentication."""
+    kinds = db.read(get_step_up_factors, act, token=token, permission=permission)
+    if can_confirm_by_sso(act, permission) and db.fetch(_is_standard_page):
+        return kinds | {FactorKind.oidc}
+    return kinds
+
+
+def find_former_passkey_host(person_id: str) -> str | None:
+    return db.fetch(enrolled_factors, person_id).former_host
+
+
+def _is_standard_page(session: Session) -> bool:
+    return scope.get_url_assurance(session, request.view_args or {}) is Assurance.standard
