@@ -39,7 +39,7 @@ from tests.support.programs import POSTGRES, postgres_program
 from tests.support.tiers import DATABASES, SOAK, sample_size
 from tools.datasets import TEST_DATA
 
-pytest.register_assert_rewrite("tests.support.scenarios")
+pytest.register_assert_rewrite("tests.support.browser", "tests.support.scenarios")
 pytest_plugins = [
     "pytester",
     "tests.support.collection",

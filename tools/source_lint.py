@@ -1,4 +1,4 @@
-"""``python -m tools.source_lint``: find committed secrets, and imports of another package's models.
+"""``python -m tools.source_lint``: find committed secrets, and imports of private models and of test modules.
 
 Prints a ``location: problem`` line for each, and then exits with status 1.
 """
@@ -22,6 +22,7 @@ _SECRET_PATTERNS: Final = (
     r"\b(?:AKIA|ghp_|glpat-|xox[bp]-|sk_live_)\w{10,}",
     r"""(?i)\b(?:secret_key|password|passphrase|client_secret)["']?\s*[:=]\s*["'][^"'{}<>%$ ]{16,}["']""",
 )
+_TEST_MODULE_IMPORT: Final = re.compile(r"(?m)^ *(?:from|import) tests\b[\w.]*(?:\.| import (?:.*, )?)test_")
 
 
 def _holds_secret(path: Path) -> bool:
@@ -53,10 +54,17 @@ def find_foreign_model_imports(graph: grimp.ImportGraph) -> Iterator[str]:
                 yield f"{importer}: imports {module}, which is private to its package"
 
 
+def find_test_module_imports(root: Path) -> Iterator[str]:
+    """Yield a problem for each file that imports from a test module."""
+    for path in sorted(root.glob("tests/**/*.py")):
+        if _TEST_MODULE_IMPORT.search(path.read_text("utf-8")):
+            yield f"{path.relative_to(root)}: imports a test module; move the shared code to tests/support"
+
+
 def main(root: Path = ROOT, graph: grimp.ImportGraph | None = None) -> int:
     """Print the problems. Return 1 if there are any."""
     graph = grimp.build_graph("portal", cache_dir=None) if graph is None else graph
-    problems = [*find_secrets(root), *find_foreign_model_imports(graph)]
+    problems = [*find_secrets(root), *find_foreign_model_imports(graph), *find_test_module_imports(root)]
     for problem in problems:
         print(problem)
     return int(bool(problems))

@@ -16,7 +16,7 @@ from tests.correspondence.conftest import (
     CorrespondenceFixture,
     create_correspondence_fixture,
 )
-from tests.correspondence.test_views import publish
+from tests.support.correspondence.publication import publish
 
 pytestmark = pytest.mark.both_databases
 

@@ -5,8 +5,8 @@ import sqlalchemy as sa
 from alembic.script import ScriptDirectory
 
 from portal import db
-from tests.application.test_migrations import empty_database
 from tests.conftest import postgres_cluster
+from tests.support.application.migrations import empty_database
 
 pytestmark = [pytest.mark.variation, pytest.mark.both_databases]
 

@@ -6,8 +6,8 @@ import sqlalchemy as sa
 from portal import db
 from portal.works.claim_rules import NOT_OURS, ClaimAnswer
 from tests.application.rows import insert
-from tests.application.test_migrations import VERSIONS, empty_database
 from tests.conftest import postgres_cluster
+from tests.support.application.migrations import VERSIONS, empty_database
 from tests.works.sample_lists import make_works_scenario
 
 pytestmark = pytest.mark.both_databases

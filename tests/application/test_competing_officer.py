@@ -46,13 +46,13 @@ from portal.tasks import service as tasks
 from portal.works.claims.service import list_work_claims
 from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.submissions.service import list_submission_history
-from tests.application.test_withheld_list import read_content
 from tests.identity.pages import small_app
 from tests.signoffs.scenario import CONSENTS, build_scenario, start_of_minute
-from tests.signoffs.signed_works.test_signed_works import submit
+from tests.support.application.file_content import read_content
 from tests.support.audit import inventory, readers
 from tests.support.audit.contents import read_emails
 from tests.support.scenarios.corrections import add_second_staff_user, confirm, propose
+from tests.support.scenarios.works_lists import submit
 from tests.support.sessions import client_for
 
 SECRET = re.compile(r"Zephyr\s+(?!ours)[a-z]", re.IGNORECASE)

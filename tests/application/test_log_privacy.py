@@ -5,7 +5,7 @@ and for digests that anyone could compute by guessing those values.
 """
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from datetime import UTC, datetime
 from hashlib import sha256
 
@@ -15,13 +15,13 @@ from flask import Flask
 
 from portal import db
 from portal.audit import commitment, log
-from portal.audit.signed_note import TlogProof
 from portal.core.actor import system_actor
 from portal.core.digest import canonical_json
 from portal.signoffs.receipts.verification import verify_logged
 from tests.application.conftest import Installation, Persona, sign_in
 from tests.application.rows import insert
 from tests.application.small_app import small_app
+from tests.support.application.public_log import served
 
 pytestmark = pytest.mark.integration
 
@@ -67,37 +67,6 @@ def find_leaks(data: str, words: set[str]) -> set[str]:
     return {
         value for value in words | guess_digests(words) if value in data or json.dumps(value)[1:-1] in data
     }
-
-
-def log_size(database: db.Database) -> int:
-    with database.read.connect() as connection:
-        return int(connection.scalar(sa.text("SELECT size FROM log_head")) or 0)
-
-
-def signed_size(database: db.Database) -> int:
-    with database.read.connect() as connection:
-        return int(connection.scalar(sa.text("SELECT max(size) FROM log_checkpoint")) or 0)
-
-
-def served(app: Flask, database: db.Database) -> Iterator[tuple[str, bytes]]:
-    """Yield the URL and body of everything that the log serves to anonymous users."""
-    client, size, signed = app.test_client(), log_size(database), signed_size(database)
-    urls = ["/log/checkpoint", "/log/vkey", "/api/v1/log/checkpoint"]
-    urls += [f"/log?before={before}" for before in range(size, 0, -50)]
-    urls += [f"/log/entry/{position}" for position in range(size)]
-    urls += [f"/log/proof/{position}" for position in range(signed)]
-    for kind in ("entries", "0"):
-        urls += [f"/log/tile/{kind}/{number:03}" for number in range(signed // 256)]
-        if signed % 256:
-            urls.append(f"/log/tile/{kind}/{signed // 256:03}.p/{signed % 256}")
-    for url in urls:
-        response = client.get(url)
-        assert response.status_code == 200, url
-        yield url, response.data
-        if url.startswith("/log/proof/"):
-            extra = TlogProof.parse(response.text).extra
-            assert extra is not None
-            yield url + " (extra)", extra
 
 
 @pytest.fixture

@@ -19,7 +19,7 @@ from tests.application.marked_catalogue import (
     mark_translations,
     outside_marks,
 )
-from tests.application.test_routes import CRAWL_PERSONAS, select_personas
+from tests.support.application.personas import CRAWL_PERSONAS, select_personas
 
 pytestmark = pytest.mark.integration
 

@@ -14,7 +14,7 @@ from portal.members.registry.service import find_association
 from portal.members.seats.service import load_seat
 from tests.application.conftest import Persona, sign_in
 from tests.application.crawl import CrawlResult, crawl, list_parameterless_urls
-from tests.application.test_routes import CRAWL_PERSONAS
+from tests.support.application.personas import CRAWL_PERSONAS
 
 MAX_INTRO_LENGTH = 280
 SENTENCE_ENDINGS = tuple(".?!。？！")

@@ -1,29 +1,16 @@
 """A page offers at most one primary action."""
 
-import re
-
 import pytest
 from flask import Flask
-from markupsafe import Markup
 
-from tests.application.test_routes import CRAWL_PERSONAS
+from tests.support.application.personas import CRAWL_PERSONAS
+from tests.support.application.primary_actions import list_primary_actions
 
 EXCEPTIONS = {
     "drafting.passage": "each open proposal has its own decision, beside the comment form",
     "styleguide.styleguide": "shows every component",
 }
 """Endpoints that may have several primary buttons, with the reason."""
-
-_PRIMARY = re.compile(r'<(a|button)\b[^>]* class="btn"[^>]*>(.*?)</\1>', re.DOTALL)
-_COLLAPSED = re.compile(
-    r"<details\b(?![^>]* open)[^>]*>.*?</details>|<span class=.if-other-answer.>.*?</span>", re.DOTALL
-)
-"""Closed sections, and the button that replaces "Approve and sign" when another answer is selected."""
-
-
-def list_primary_actions(html: str) -> list[str]:
-    """Return the distinct labels of the primary buttons outside collapsed sections."""
-    return sorted({Markup(label).striptags() for _tag, label in _PRIMARY.findall(_COLLAPSED.sub("", html))})
 
 
 def test_primary_action_check_ignores_secondary_and_collapsed_buttons() -> None:

@@ -12,17 +12,11 @@ from portal.db import Base
 from portal.web.access import PUBLIC, get_endpoint_access
 from tests.application.conftest import Installation, sign_in
 from tests.application.crawl import list_parameterless_urls
+from tests.support.application.personas import CRAWL_PERSONAS, select_personas
 
 pytestmark = pytest.mark.integration
 
 PERSONAS = ("anonymous", "staff", "member", "other")
-CRAWL_PERSONAS = (
-    "anonymous",
-    "staff 1",
-    "member",
-    *(pytest.param(name, marks=pytest.mark.soak) for name in ("staff 2", "staff 3", "other")),
-)
-"""The personas that crawl every page. The access matrix follows every role's links in CI."""
 SINGLE_STATE = pytest.mark.parametrize("installation", ["after the letter"], indirect=True)
 """For tests that do not depend on the campaign's progress."""
 SECURITY_HEADERS = {
@@ -33,10 +27,6 @@ SECURITY_HEADERS = {
     "Referrer-Policy": "same-origin",
     "Cross-Origin-Opener-Policy": "same-origin",
 }
-
-
-def select_personas(personas, name: str) -> list:
-    return [persona for key, persona in personas.items() if name in {key, key.split()[0]}]
 
 
 def list_routes(app: Flask) -> list[Rule]:

@@ -4,10 +4,8 @@ One campaign runs twice, with different withheld lists. The text of the pages, f
 after masking times, IDs and digests.
 """
 
-import io
 import re
 import shutil
-import zipfile
 from datetime import timedelta
 
 import pytest
@@ -21,11 +19,11 @@ from portal.signoffs.models import Visibility
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import WorkKind, WorkRow
 from tests.identity.pages import small_app
-from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.scenario import CONSENTS, build_scenario, start_of_minute
-from tests.signoffs.signed_works.test_signed_works import submit
+from tests.support.application.file_content import read_content
 from tests.support.audit import inventory, readers
 from tests.support.audit.contents import read_emails
+from tests.support.scenarios.works_lists import submit
 from tests.support.sessions import client_for
 from tests.support.tiers import SOAK
 
@@ -54,16 +52,6 @@ REPETITIVE_URLS = None if SOAK else r"/passages/|/log/|[?&]sort="
 
 def mask(text):
     return VARIABLE_VALUES.sub("…", text)
-
-
-def read_content(data):
-    """Return the text of a page, PDF or archive. Pictures show the PDFs, so they are not read."""
-    if data.startswith(b"PK\x03\x04"):
-        with zipfile.ZipFile(io.BytesIO(data)) as archive:
-            return "\n".join(f"{name}\n{read_content(archive.read(name))}" for name in archive.namelist())
-    if data.startswith(b"%PDF"):
-        return extract_pdf_text(data, "-raw")
-    return "" if data.startswith(b"\x89PNG") else data.decode(errors="replace")
 
 
 def read_pages(client, *starts):

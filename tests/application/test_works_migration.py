@@ -10,8 +10,8 @@ from portal import db
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import CoOwner, WorkRow
 from tests.application.rows import insert
-from tests.application.test_migrations import VERSIONS, empty_database
 from tests.conftest import postgres_cluster
+from tests.support.application.migrations import VERSIONS, empty_database
 from tests.works.sample_lists import make_works_scenario
 
 pytestmark = pytest.mark.both_databases

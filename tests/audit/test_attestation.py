@@ -11,8 +11,8 @@ from portal.audit.signed_note import NoteError, Signer, TlogProof, Verifier
 from portal.audit.witness import Cosigner
 from portal.core.actor import system_actor
 from portal.core.errors import NotFound
-from tests.audit.test_views import write
 from tests.audit.witness import FakeWitness
+from tests.support.log.writing import write
 
 MORNING = datetime(2026, 12, 1, 3, tzinfo=UTC)
 ACT = system_actor(MORNING)

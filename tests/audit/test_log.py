@@ -5,7 +5,7 @@ import json
 import pkgutil
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from hashlib import sha256
 
 import pytest
@@ -20,11 +20,10 @@ from portal.core.errors import Forbidden
 from portal.core.permissions import Role
 from tests.audit.conftest import TABLES
 from tests.conftest import make_actor
+from tests.support.log.entries import ACT, AT, add, check, forge, proof, sign
 
 pytestmark = pytest.mark.both_databases
 
-AT = datetime(2026, 11, 21, 3, 4, 5, 678901, UTC)
-ACT = system_actor(AT)
 AUDITOR = make_actor(Role.auditor, at=AT)
 
 
@@ -33,28 +32,8 @@ def key(tmp_path):
     return load_or_make_signer(tmp_path / "keys" / "log.key", "log.association.example")
 
 
-def add(session, act, *, count=1, kind="letters:letter:issued", subject="s", start=0):
-    """Append *count* log entries, with subjects numbered from *start*."""
-    for n in range(start, start + count):
-        log.append(session, act, kind, f"{subject}{n}", {"n": n})
-
-
-def sign(session, act, key):
-    return log.sign_checkpoint(session, act, key)
-
-
 def all_entries(limit=500):
     return db.read(log.list_log_entries, AUDITOR, limit=limit)[::-1]
-
-
-def check(key=None):
-    """Run the log's integrity check and return its result."""
-    return db.read(lambda session, _act: integrity.verify_log(session, key), ACT)
-
-
-def proof(kind, subject):
-    """Return the inclusion proof of the latest matching entry, or None."""
-    return db.read(lambda session, _act: log.find_inclusion_proof(session, kind, subject), ACT)
 
 
 def test_log_entry_stores_its_fields_and_hashes_the_person_id(database):
@@ -300,17 +279,6 @@ def test_signing_the_log_with_an_unknown_key_is_rejected(database, key, tmp_path
     other = load_or_make_signer(tmp_path / "other" / "log.key", key.origin)
     with pytest.raises(log.LogInconsistentError, match="log are missing from"):
         db.run(sign, ACT, key=other)
-
-
-def forge(database, *statements):
-    """Drop the append-only triggers and run *statements*, as someone with the database password could."""
-    with database.write.begin() as connection:
-        for name in ("log_entry", "log_node", "log_checkpoint"):
-            for verb in ("update", "delete"):
-                on = "" if database.is_sqlite else f" ON {name}"
-                connection.exec_driver_sql(f"DROP TRIGGER {name}_no_{verb}{on}")
-        for statement in statements:
-            connection.execute(sa.text(statement))
 
 
 @pytest.mark.parametrize(

@@ -13,10 +13,11 @@ from portal import db
 from portal.audit import keys, log, merkle, views
 from portal.audit.keys import load_or_make_signer
 from portal.audit.signed_note import Checkpoint, TlogProof, verify_checkpoint
-from portal.core.actor import Actor, system_actor
+from portal.core.actor import system_actor
 from portal.core.errors import NotFound
 from portal.web import responses
 from tests.conftest import make_actor
+from tests.support.log.writing import write
 
 ENTRIES = 600
 
@@ -33,12 +34,6 @@ def tree(hashes: list[bytes]) -> bytes:
     while half * 2 < len(hashes):
         half *= 2
     return node(tree(hashes[:half]), tree(hashes[half:]))
-
-
-def write(session, act: Actor, *, count: int) -> None:
-    """Append *count* log entries."""
-    for number in range(count):
-        log.append(session, act, "tests:entry:written", f"s{number}", {"number": number})
 
 
 @pytest.fixture

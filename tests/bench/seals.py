@@ -32,7 +32,7 @@ from tests.application.small_app import submit
 from tests.bench.letters import ROOT, example, pages_in
 from tests.bench.measurement import Attempts, Row, time_interleaved
 from tests.letters.seal_examples import render_stub_pdf
-from tests.letters.verification.test_hostile_upload import MEASURE, deep
+from tests.support.letters.hostile_files import MEASURE, deep
 
 WORKS = (850, 82_700)
 """Numbers of works that give letters of about 30 and 2,000 pages."""

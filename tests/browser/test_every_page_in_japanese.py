@@ -1,9 +1,9 @@
 """Every page in Japanese: the tests of ``test_every_page.py``, in a process of their own."""
 
-from tests.browser import test_every_page
+from tests.support.browser.every_page import EveryPage, pytestmark
 
-pytestmark = test_every_page.pytestmark
+__all__ = ["pytestmark"]
 
 
-class TestEveryPageInJapanese(test_every_page.EveryPage):
+class TestEveryPageInJapanese(EveryPage):
     language = "ja"

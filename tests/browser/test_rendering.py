@@ -14,21 +14,10 @@ from playwright.sync_api import Browser, expect
 from tests.browser import pages
 from tests.browser.site import Site, site
 from tests.browser.walk import SOAK
+from tests.support.browser.sample_pages import SAMPLE
 
 pytestmark = [pytest.mark.soak, pytest.mark.browser]
 
-SAMPLE = (
-    ("anonymous", "/"),
-    ("anonymous", "/verify"),
-    ("anonymous", "/sign-in"),
-    ("sakura", "/"),
-    ("sakura", "/rounds/*"),
-    ("shota", "/campaigns/*"),
-    ("sakura", "/members"),
-    ("shota", "/"),
-    ("shota", "/campaigns/*/works"),
-    ("shota", "/rounds/*/sign"),
-)
 SLOW_NETWORK = {
     "offline": False,
     "latency": 150,

@@ -1,7 +1,6 @@
 """Creating a campaign, inviting members, participation, stage transitions and visibility to uninvited members."""
 
-from dataclasses import dataclass, replace
-from datetime import UTC, datetime
+from dataclasses import replace
 
 import pytest
 import sqlalchemy as sa
@@ -16,14 +15,11 @@ from portal.campaigns.participation import (
     list_participants,
     require_joined,
 )
-from portal.core.actor import Actor
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from tests.application.rows import insert
-from tests.conftest import make_actor
+from tests.support.campaigns.actors import Actors, create_actors
 
-AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 CAMPAIGN_FIELDS = {
     "title": {"en": "Fable Video 2", "ja": "動画生成モデル"},
     "addressee": {
@@ -38,13 +34,6 @@ CAMPAIGN_FIELDS = {
 }
 
 
-@dataclass(frozen=True)
-class Actors:
-    staff: Actor
-    member: Actor
-    other_member: Actor
-
-
 @pytest.fixture
 def actors(database) -> Actors:
     return create_actors()
@@ -53,30 +42,6 @@ def actors(database) -> Actors:
 @pytest.fixture
 def scenario(database) -> Actors:
     return create_actors()
-
-
-def create_actors() -> Actors:
-    member_actors = [make_actor(Role.signatory, Role.manager, member_id=new_id(), at=AT) for _ in range(2)]
-    actors = Actors(make_actor(Role.case_manager, at=AT), *member_actors)
-
-    def insert_rows(session, _act):
-        for act in (actors.staff, *member_actors):
-            insert(
-                session, "person", id=act.person_id, email=f"{act.person_id}@member.example", language="en"
-            )
-            if act.member_id:
-                insert(session, "member", id=act.member_id, names={"en": "Mizuki", "ja": "水城"})
-                insert(
-                    session,
-                    "seat",
-                    person_id=act.person_id,
-                    member_id=act.member_id,
-                    roles=["manager"],
-                    title={},
-                )
-
-    db.run(insert_rows, actors.staff)
-    return actors
 
 
 def create(actors, **changes):

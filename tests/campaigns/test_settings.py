@@ -14,8 +14,8 @@ from portal.signoffs.rounds.closing import cancel_round
 from portal.works.lists.service import open_list_for_editing
 from tests.application.small_app import client_with_new_seat, small_app, submit
 from tests.campaigns.own_letter import start_own_letter
-from tests.campaigns.test_service import create_actors
 from tests.signoffs.scenario import build_scenario
+from tests.support.campaigns.actors import create_actors
 from tests.support.scenarios.voting_site import check_before_sending
 
 DETAILS = {"title": {"en": "Duty"}, "addressee": {"names": {"en": "Ministry"}}, "summary": {}}

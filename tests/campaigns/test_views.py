@@ -4,8 +4,8 @@ import pytest
 
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of, client_with_new_seat, submit
-from tests.campaigns.test_service import create_actors
 from tests.support.association import create_association
+from tests.support.campaigns.actors import create_actors
 
 
 def get_page_text(response) -> str:

@@ -9,10 +9,10 @@ import pytest
 from portal import db
 from portal.audit.keys import load_or_make_signer
 from tests.application.small_app import small_app
-from tests.audit.test_views import write
 from tests.audit.witness import FakeWitness
 from tests.conftest import make_actor
 from tests.letters.authorities import FakeAuthorities
+from tests.support.log.writing import write
 
 
 @pytest.fixture

@@ -17,9 +17,7 @@ from urllib.request import urlopen
 import pytest
 
 from portal import db
-from portal.app import create_app
 from portal.campaigns import service as campaigns
-from portal.config.environment import from_environment
 from portal.core.actor import system_actor
 from portal.core.errors import PortalError
 from portal.core.permissions import Role
@@ -37,25 +35,13 @@ from portal.worker import make_worker
 from tests.cli.runner import run_command
 from tests.conftest import make_actor
 from tests.rehearsal.files import rehearse, verify_offline, write_inputs
+from tests.support.cli.installation import close_database, use_installation
 from tests.support.issuing import issue_letter
 from tests.support.servers import ROOT, free_port, running_portal
 
+__all__ = ["close_database"]
+
 NO_DATABASE_MESSAGE = "to set up or upgrade the database"
-
-
-def use_installation(data: Path) -> Installation:
-    """Open the installation in *data* in this process too, as a web process would."""
-    app = create_app(from_environment({"RENSHO_DATA": str(data)}))
-    installation: Installation = app.extensions["rensho-house"]
-    return installation
-
-
-@pytest.fixture(autouse=True)
-def close_database():
-    yield
-    if db.engines._current is not None:
-        db.get_database().dispose()
-        db.set_database(None)
 
 
 @pytest.fixture(scope="module")

@@ -11,7 +11,7 @@ from portal.identity.people.service import create_person
 from portal.identity.sessions import load_session
 from portal.members.seats.service import add_seat
 from tests.cli.runner import run_command
-from tests.cli.test_cli import close_database, use_installation
+from tests.support.cli.installation import close_database, use_installation
 from tests.support.sessions import start_test_session
 
 pytestmark = pytest.mark.variation

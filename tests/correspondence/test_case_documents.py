@@ -45,9 +45,9 @@ from portal.status.page import get_round_status_page
 from portal.worker import make_worker
 from tests.application.small_app import client_of
 from tests.conftest import make_actor
-from tests.correspondence.test_sharing import press as press_button
 from tests.members.conftest import make_basis, make_person
 from tests.signoffs.scenario import AT
+from tests.support.correspondence.buttons import press as press_button
 from tests.support.disclosure import Campaign
 
 pytestmark = pytest.mark.integration

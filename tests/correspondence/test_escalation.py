@@ -20,8 +20,8 @@ from portal.correspondence.escalation import case_file, documents, mandates
 from portal.correspondence.escalation import service as escalation
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
 from tests.application.small_app import client_of, submit
-from tests.correspondence.test_publication import unpacked
 from tests.signoffs.scenario import AT
+from tests.support.correspondence.publication import unpacked
 
 TODAY = AT.date()
 

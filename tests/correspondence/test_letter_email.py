@@ -35,9 +35,9 @@ from portal.notifications.models import Message
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of, small_app
 from tests.correspondence.issued_letter import IssuedLetterFixture, issue_or_restore
-from tests.correspondence.test_races import run_in_race
 from tests.letters.world import copy_app_keys
 from tests.notifications.relay import Relay
+from tests.support.correspondence.races import run_in_race
 from tests.support.scenarios.bounce_reports import make_report
 from tests.support.scenarios.mail_queue import list_message_rows
 

@@ -1,7 +1,5 @@
 """Embargoes, the public page's metadata, and the press kit."""
 
-import io
-import zipfile
 from dataclasses import replace
 from datetime import timedelta
 from hashlib import sha256
@@ -17,14 +15,9 @@ from portal.letters import service as letters
 from tests.application.small_app import client_of
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.scenario import AT
+from tests.support.correspondence.publication import unpacked
 
 HOUR = timedelta(hours=1)
-
-
-def unpacked(response) -> dict[str, bytes]:
-    """Return the files of a ZIP response by name."""
-    with zipfile.ZipFile(io.BytesIO(response.data)) as archive:
-        return {name: archive.read(name) for name in archive.namelist()}
 
 
 def test_only_the_current_embargo_publishes_the_letter(issued):

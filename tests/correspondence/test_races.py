@@ -9,17 +9,9 @@ from portal.core.errors import Conflict
 from portal.letters import embargo, supplements
 from portal.letters import service as letters
 from tests.signoffs.scenario import AT
-from tests.support.scenarios.races import Meeting, together
+from tests.support.correspondence.races import run_in_race
 
 pytestmark = pytest.mark.both_databases
-
-
-def run_in_race(*calls):
-    """Run *calls* concurrently, assert that they were serialized, and return their results or errors."""
-    with Meeting(len(calls)).held() as meeting:
-        results = together(*calls)
-    assert meeting.met == 0, "both had decided before either wrote"
-    return results
 
 
 @pytest.mark.integration

@@ -45,9 +45,10 @@ from portal.signoffs.rounds.extension import extend_round
 from portal.signoffs.voiding.service import void_approval
 from tests.application.small_app import client_of, small_app, submit
 from tests.correspondence.issued_letter import IssuedLetterFixture
-from tests.letters.register.test_readers import list_mail
 from tests.signoffs.scenario import AT, CONSENTS, DEADLINE
+from tests.support.correspondence.buttons import press
 from tests.support.disclosure import Campaign
+from tests.support.queued_mail import list_mail
 
 FILE = Attachment("reply.pdf", digest_bytes(b"reply"))
 
@@ -89,15 +90,6 @@ def hide_texts(issued):
             digest=item.text.digest,
             is_shared=False,
         )
-
-
-def press(client, page, label, **changes):
-    """Submit the form of the button with this label."""
-    (button,) = lxml.html.fromstring(page.text).xpath("//button[.=$label]", label=label)
-    form = next(button.iterancestors("form"))
-    pressed = {button.get("name"): button.get("value")} if button.get("name") else {}
-    data = dict(form.form_values()) | pressed | changes
-    return client.post(form.action or page.request.full_path, data=data, follow_redirects=True)
 
 
 def test_keep_is_logged_and_covers_only_the_passages_shown(app_and_letter):

@@ -15,8 +15,8 @@ from portal.drafting.discussion.comments import add_comment
 from portal.drafting.visibility import Audience
 from portal.evidence import service as evidence
 from tests.application.small_app import small_app
-from tests.letters.register.test_readers import list_mail
 from tests.support.disclosure import HIDDEN, Campaign
+from tests.support.queued_mail import list_mail
 
 pytestmark = pytest.mark.variation
 

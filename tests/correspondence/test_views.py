@@ -1,14 +1,11 @@
 """The correspondence pages of an issued letter, and the public pages of a published one."""
 
 import io
-from datetime import UTC, datetime
 
 import pytest
-import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
-from portal.core.actor import system_actor
 from portal.correspondence.models import DeliveryChannel
 from portal.correspondence.service import prepare_delivery
 from tests.application.html_checks import page, text_of
@@ -19,8 +16,7 @@ from tests.correspondence.conftest import (
     CorrespondenceFixture,
     create_correspondence_fixture,
 )
-
-SYSTEM = system_actor(datetime(2026, 12, 2, tzinfo=UTC))
+from tests.support.correspondence.publication import publish
 
 
 @pytest.fixture
@@ -31,22 +27,6 @@ def scenario(app: Flask) -> CorrespondenceFixture:
 def page_text(response) -> str:
     assert response.status_code == 200, response.text
     return text_of(page(response.text))
-
-
-def publish(
-    app: Flask, scenario: CorrespondenceFixture, state: str = "published", reason: str | None = None
-) -> None:
-    app.extensions["rensho-house"].files.put(SEALED["public"])
-
-    def write(session, _act) -> None:
-        session.execute(
-            sa.text(
-                "UPDATE letter_issue SET state = :state, published_at = '2026-12-01T00:00:00.000000Z', end_reason = :reason WHERE id = :id"
-            ),
-            {"state": state, "reason": reason, "id": scenario.issue_id},
-        )
-
-    db.run(write, SYSTEM)
 
 
 def test_member_sees_confirmed_delivery_and_proof_but_not_staff_details(

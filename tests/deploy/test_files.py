@@ -12,8 +12,8 @@ from portal.config.environment import from_environment
 from portal.config.settings import ROOT
 from portal.config.unknown import SETTING_NAMES, TOOL_VARIABLES, warn_about_unknown_settings
 from tests.deploy.container_image import read_blueprint
+from tests.support.deploy.containerfile import DEPLOY, read_deploy_file, read_instructions
 
-DEPLOY = ROOT / "deploy"
 VARIABLE_NAMES = SETTING_NAMES | {"DATABASE_URL", "PORT"}
 DOTENV = {
     "RENSHO_HOST": "letters.association.example",
@@ -26,24 +26,12 @@ DOTENV = {
 """The contents of deploy/.env."""
 
 
-def read_deploy_file(name: str) -> str:
-    return (DEPLOY / name).read_text("utf-8")
-
-
 def read_unit_command(name: str) -> list[str]:
     """Return the command of a systemd unit, without the path of Python."""
     line = re.search(
         r"^ExecStart=\S+/python (.*)$", read_deploy_file(f"rensho-{name}@.service"), re.MULTILINE
     )
     return line[1].split()
-
-
-def read_instructions(name: str) -> list[tuple[str, str]]:
-    """Return a container file's instructions and their arguments, with continued lines joined."""
-    lines = re.sub(
-        r"\\\n", "", "\n".join(raw for raw in read_deploy_file(name).splitlines() if not raw.startswith("#"))
-    )
-    return [tuple(line.split(" ", 1)) for line in lines.splitlines() if line.strip()]
 
 
 @pytest.fixture(scope="module")

@@ -28,10 +28,10 @@ from portal.letters.pdf.letter import render_letter_pdf
 from portal.notifications.content.rendering import render_email
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of
-from tests.letters.pdf.test_letter import strip_headers_and_footers
 from tests.lib.pdf.examples import make_sample_letter
 from tests.lib.pdf.poppler import extract_pdf_pages
 from tests.signoffs.scenario import SignoffScenario, build_scenario
+from tests.support.letters.printed_text import strip_headers_and_footers
 from tests.support.scenarios.editor_form import get_form_fields
 
 pytestmark = pytest.mark.hostile("a text that is more than its words")

@@ -7,7 +7,6 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from portal import db
-from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import ValidationError
 from portal.drafting import service as drafting
@@ -15,29 +14,13 @@ from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.wizard import examples
 from portal.drafting.wizard.service import list_missing_exhibits
 from portal.evidence import service as evidence
-from portal.members.registry.service import set_association
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
+from tests.support.evidence.briefs import compose
 from tests.support.scenarios.evidence_files import add, files, scenario
 from tests.works.sample_lists import make_works_scenario
 
 __all__ = ["files", "scenario"]
-
-
-def compose(scenario, change=lambda brief: brief):
-    """Create a letter from the example brief, which describes four exhibits."""
-
-    def write(session, act):
-        names = {"en": "Fictional Content Alliance", "ja": "架空コンテンツ連合会"}
-        set_association(
-            session, system_actor(act.at), names=names, code="FCA", address={}, contact="a@alliance.example"
-        )
-        brief = change(
-            brief_from_toml(examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode())
-        )
-        return drafting.create_letter(session, act, campaign_id=scenario.campaign_id, brief=brief)
-
-    return db.run(write, scenario.staff)
 
 
 def load_exhibits(scenario):

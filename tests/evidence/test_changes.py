@@ -15,7 +15,7 @@ from portal.evidence import service as evidence
 from portal.evidence.models import Exhibit
 from portal.evidence.validation import MAX_LENGTHS
 from tests.application.small_app import client_with_new_seat, submit
-from tests.evidence.test_bulk_upload import compose
+from tests.support.evidence.briefs import compose
 from tests.support.scenarios.evidence_files import add, files, scenario
 
 __all__ = ["files", "scenario"]

@@ -26,13 +26,13 @@ from portal.lib.storage.backend import StorageUnavailableError
 from portal.lib.storage.store import FileStore
 from portal.notifications.delivery import deliver_due
 from portal.notifications.smtp.transport import SmtpMailer
-from tests.api.webhooks.test_delivery import KEY, accepts, receiver, registered, write
 from tests.faults.fault_proxy import FAILURES, FaultProxy
 from tests.identity.sso import mock_provider
 from tests.identity.sso.world import REACH, SsoWorld, count_sign_in_rows
 from tests.letters.authorities import FakeAuthorities
 from tests.lib.storage import s3
 from tests.notifications.conftest import inbox
+from tests.support.api.webhooks import KEY, accepts, receiver, registered, write
 from tests.support.scenarios.mail_queue import enqueue_mail, list_message_rows, smtp, use_backend
 from tests.support.tiers import SOAK
 

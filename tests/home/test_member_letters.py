@@ -14,8 +14,8 @@ from tests.correspondence.conftest import app_and_letter
 from tests.faults.clients import hidden_fields
 from tests.signoffs.requests.conftest import draft, vote
 from tests.signoffs.requests.helpers import EMAIL, client_with, configure, open_vote, send_request
-from tests.signoffs.requests.test_mailbox import sign_in, update
 from tests.support.sessions import client_for
+from tests.support.signoffs.mailbox import sign_in, update
 
 __all__ = ["app_and_letter", "draft", "vote"]
 

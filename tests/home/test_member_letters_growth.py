@@ -18,7 +18,7 @@ from tests.sending.link_visitor import JANE, Visitor, circulate
 from tests.signoffs.requests.helpers import anonymous_actor, client_with
 from tests.support.scenarios.office import LETTER
 from tests.support.sessions import client_for
-from tests.web.components.test_tables import count_statements
+from tests.support.statements import count_statements
 
 __all__ = ["app", "office"]
 LINE = f"Acme Inc., Jane Smith, {JANE}"

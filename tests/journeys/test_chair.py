@@ -9,8 +9,8 @@ from datetime import UTC, datetime
 import pytest
 
 from portal.identity.mfa import totp
-from tests.drafting.imports.test_docx import make_file
 from tests.ops.settings.fakes import running_mail_server
+from tests.support.drafting.word_files import make_file
 from tests.support.scenarios.browser_journey import (
     CODE,
     PASSWORD,

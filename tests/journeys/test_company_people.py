@@ -6,9 +6,10 @@ from email import message_from_bytes, policy
 import pytest
 
 from tests.journeys.counting import CountingUser, Counts
-from tests.journeys.test_first_week import Contact, import_and_invite
 from tests.lib.pdf.poppler import extract_pdf_text
-from tests.support.scenarios.browser_journey import CODE, PHONE, SIGN_LINK, start
+from tests.support.journeys.first_week import Contact, import_and_invite
+from tests.support.journeys.links import enter_code, open_link
+from tests.support.scenarios.browser_journey import PHONE, SIGN_LINK, start
 from tools.datasets import TEST_DATA
 
 __all__ = ["start"]  # fixtures
@@ -34,18 +35,6 @@ REQUEST = "Please review and sign"
 def open_company(journey, secretary, company):
     secretary.open(f"{journey.portal.url}/members")
     secretary.press(company)
-
-
-def open_link(journey, email, *, checked=False):
-    member = journey.add_user(email, checked=checked, viewport=PHONE)
-    member.link = journey.mail.take(email, SIGN_LINK)[0]
-    member.open(member.link)
-    return member
-
-
-def enter_code(journey, member, button):
-    member.enter_credential("Six-digit code", journey.mail.take(member.email, CODE)[0])
-    member.press(button)
 
 
 def approve(journey, member, company, *, with_code=True):

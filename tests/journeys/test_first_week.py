@@ -1,12 +1,11 @@
 """From the member sheet to the downloaded letter, with members who sign in instead of following a link."""
 
 import csv
-from typing import NamedTuple
 
 import pytest
 
-from tests.journeys.counting import Counts
 from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.journeys.first_week import Contact, import_and_invite
 from tests.support.scenarios.browser_journey import PHONE, start
 from tools.datasets import TEST_DATA
 
@@ -17,31 +16,10 @@ STAFF_CORRECTION = "Northgate Studios, Inc."
 INVITATION = r"https?://\S+/invitation/\S+"
 
 
-class Contact(NamedTuple):
-    company: str
-    name: str
-    title: str
-    email: str
-
-
 CONTACTS = [
     Contact("Lanturn Games LLC", "Aiko Mori", "CEO", "aiko@lantern.example"),
     Contact("Northgate Interactive, Inc.", "Sam Okafor", "General Counsel", "sam@northgate.example"),
 ]
-
-
-def import_and_invite(journey, secretary, contacts):
-    sheet = journey.folder / "studios.csv"
-    with sheet.open("w", encoding="utf-8", newline="") as file:
-        csv.writer(file).writerows([("Studio", "Contact", "Title", "Email"), *contacts])
-    secretary.open(f"{journey.portal.url}/members")
-    secretary.take_counts()
-    secretary.press("Import members")
-    secretary.find_field("Member list (CSV, XLSX)").set_input_files(sheet)
-    secretary.press("Preview import")
-    secretary.press("Add members")
-    secretary.press("Invite all")
-    assert secretary.take_counts() == Counts(4, 3, 0)
 
 
 def join_after_resend(journey, secretary, contact, corrected_name):

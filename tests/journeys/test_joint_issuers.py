@@ -3,49 +3,22 @@
 import io
 import json
 
-import lxml.html
 import pytest
 
 from tests.application.html_checks import page
 from tests.lib.pdf.poppler import extract_pdf_text
-from tests.support.audit.wishes import Wishes
+from tests.support.journeys.joint_issuers import LETTER, press, sign
 from tests.support.scenarios.http_journey import PASSWORD, User, installation, run_worker, set_up_association  # noqa: F401 - a fixture
-from tests.support.signing import read_submission
 from tests.support.tiers import DATABASES
-from tests.upgrade.client import CODE_PATTERN, Browser, find_in_outbox
+from tests.upgrade.client import Browser
 
 pytestmark = [pytest.mark.integration, pytest.mark.soak]
 
-LETTER = "# Harbour fees\n\nDear Minister,\n\nPlease keep the fees as they are.\n\nYours sincerely,"
 SIGNERS = {
     "sam@northgate.example": "Northgate Printers Guild, Sam Okafor",
     "shota@aozora.example": "青空出版協会, 川原 翔太",
     "aiko@harbour.example": "Harbour Press Ltd, Aiko Mori",
 }
-
-
-def choose_naming(signer: User, wishes: Wishes, naming: str) -> dict[str, str]:
-    """Record a choice for the company whose signing page is open, and return it as form data."""
-    heading = lxml.html.fromstring(signer.response.text).xpath("string(//*[@id='answer']/h2)")
-    wishes.choose(heading.removeprefix("Sign for "), naming)
-    return {"naming": naming}
-
-
-def sign(signer: User, wishes: Wishes, naming: str = "public", **fields: str) -> None:
-    """Submit the signing form and confirm it with the emailed code."""
-    signer.submit_form(**choose_naming(signer, wishes, naming), **fields)
-    run_worker(signer.app)
-    outbox = signer.app.extensions["rensho-settings"].outbox_dir
-    signer.submit_form(email_code=find_in_outbox(outbox, signer.email, CODE_PATTERN))
-    assert signer.path.startswith("/signoffs/")
-
-
-def press(user: User, label: str) -> str:
-    """Submit the form of the button with this label, and return the path that it was posted to."""
-    (button,) = lxml.html.fromstring(user.response.text).xpath("//button[contains(., $label)]", label=label)
-    path, values = read_submission(button)
-    user.open_page(path, method="POST", data=values | {"password": PASSWORD})
-    return path
 
 
 def send_letter(staff: User) -> None:

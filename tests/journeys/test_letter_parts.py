@@ -5,8 +5,8 @@ import json
 
 import pytest
 
-from tests.drafting.views.test_images import list_image_urls
-from tests.journeys.test_joint_issuers import LETTER, press, sign
+from tests.support.drafting.images import list_image_urls
+from tests.support.journeys.joint_issuers import LETTER, press, sign
 from tests.support.scenarios.http_journey import PASSWORD, User, installation, run_worker, set_up_association  # noqa: F401 - a fixture
 from tests.support.scenarios.images import make_image
 from tests.support.tiers import DATABASES

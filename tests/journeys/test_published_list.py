@@ -7,9 +7,9 @@ import re
 
 import pytest
 
-from tests.journeys.test_joint_issuers import LETTER, choose_naming, press
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.support.audit.wishes import Wishes
+from tests.support.journeys.joint_issuers import LETTER, choose_naming, press
 from tests.support.scenarios.http_journey import PASSWORD, User, installation, run_worker, set_up_association  # noqa: F401 - a fixture
 from tests.support.tiers import DATABASES
 from tests.upgrade.client import CODE_PATTERN, Browser, find_in_outbox

@@ -4,8 +4,8 @@ import pytest
 
 from tests.cli.runner import run_command
 from tests.journeys.counting import Counts
-from tests.journeys.test_realistic_letter import Company, enter_code, expand, open_email
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.support.journeys.realistic_letter import Company, enter_code, expand, open_email
 from tests.support.scenarios.browser_journey import PASSWORD, PHONE, SIGNERS, start
 
 __all__ = ["start"]

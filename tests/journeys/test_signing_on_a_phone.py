@@ -3,7 +3,7 @@
 import pytest
 
 from tests.journeys.counting import Counts
-from tests.journeys.test_company_people import enter_code, open_link
+from tests.support.journeys.links import enter_code, open_link
 from tests.support.scenarios.browser_journey import CODE, PHONE, start
 
 __all__ = ["start"]  # fixtures

@@ -12,11 +12,11 @@ from portal import db
 from portal.identity.models import Person as Account
 from portal.identity.people import passwords
 from tests.identity.sso.conftest import setup
-from tests.identity.sso.test_certified_provider import portal as company
 from tests.identity.sso.world import TOKEN, SsoWorld, count_sign_in_rows, make_anonymous_actor
 from tests.journeys.people import Person, open_user_browser
 from tests.support.certified_provider import sign_in_at_provider
 from tests.support.db_snapshots import mark_as_migrated
+from tests.support.sso.certified import portal as company
 
 __all__ = ["company", "setup"]
 pytestmark = pytest.mark.browser

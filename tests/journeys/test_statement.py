@@ -8,9 +8,9 @@ import zipfile
 import pytest
 
 from tests.application.crawl import crawl
-from tests.journeys.test_joint_issuers import press, sign
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.support.audit.wishes import Wishes
+from tests.support.journeys.joint_issuers import press, sign
 from tests.support.scenarios.http_journey import PASSWORD, User, installation, run_worker, set_up_association  # noqa: F401 - a fixture
 from tests.support.tiers import DATABASES, SOAK
 from tests.upgrade.client import Browser, find_in_outbox

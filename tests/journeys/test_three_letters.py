@@ -21,11 +21,11 @@ from portal.signoffs.rounds.closing import close_due_rounds
 from tests.journeys.auditing import open_app
 from tests.journeys.counting import Counts
 from tests.journeys.people import place_cursor
-from tests.journeys.test_realistic_letter import Company, enter_code, rewrite, submit_list
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.support.audit.contents import read_emails
 from tests.support.audit.inventory import list_rows
 from tests.support.audit.readers import run_worker
+from tests.support.journeys.realistic_letter import Company, enter_code, rewrite, submit_list
 from tests.support.scenarios.browser_journey import CODE, PHONE, SIGN_LINK, start
 
 __all__ = ["start"]

@@ -15,7 +15,6 @@ from portal.letters.seal.signer import load_sealer, seal_pdf
 from portal.letters.seal.timestamps import TimestampAuthority
 from portal.rehearsal import example_letters
 from tests.letters.authorities import FakeAuthorities
-from tests.letters.pdf import test_text
 from tests.letters.seal_examples import AT, make_example_projection, render_stub_pdf
 from tests.letters.specimens import SPECIMENS
 from tests.lib.pdf.examples import (
@@ -25,6 +24,7 @@ from tests.lib.pdf.examples import (
     make_schedule_csv,
     make_work_rows,
 )
+from tests.support.letters.long_table import LONG_TABLE, render
 from tests.support.programs import jars, require_program
 from tests.support.tiers import SOAK
 
@@ -88,7 +88,7 @@ def test_verapdf_confirms_pdf_a_3a_and_pdf_ua_1_conformance(files, tmp_path):
     (tmp_path / "schedule.pdf").write_bytes(
         render_letter_pdf(make_projection(schedule=rows, languages=("en",)) | {"confidential": True}, rows)
     )
-    (tmp_path / "long-table.pdf").write_bytes(test_text.render(parse_source(test_text.LONG_TABLE)))
+    (tmp_path / "long-table.pdf").write_bytes(render(parse_source(LONG_TABLE)))
     (tmp_path / "control.pdf").write_bytes(render_stub_pdf(*make_example_projection()))
     paths = [*files.glob("*.pdf"), *tmp_path.glob("*.pdf")]
     process = run(

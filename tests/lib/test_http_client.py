@@ -15,6 +15,7 @@ from hypothesis import strategies as st
 from portal.core.errors import ValidationError
 from portal.lib import http_client
 from portal.lib.http_client import EgressPolicy
+from tests.support.dns import fake_dns
 from tests.support.tiers import PATIENCE
 
 LOOPBACK = EgressPolicy(loopback=True)
@@ -63,22 +64,6 @@ def test_private_ipv4_is_not_public_in_plain_or_mapped_form(address) -> None:
 def test_malformed_or_unsafe_url_is_rejected(url: str) -> None:
     with pytest.raises(ValidationError):
         http_client.validate_url(url)
-
-
-def fake_dns(monkeypatch: pytest.MonkeyPatch, *addresses: str) -> list[tuple[str, int]]:
-    """Resolve every name to *addresses* and refuse all connections. Return the list of attempts."""
-    attempts: list[tuple[str, int]] = []
-
-    def lookup(host, port, **_):
-        return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (address, port)) for address in addresses]
-
-    def connect(address, timeout):
-        attempts.append(address)
-        raise ConnectionRefusedError("tests reach no network")
-
-    monkeypatch.setattr(http_client.socket, "getaddrinfo", lookup)
-    monkeypatch.setattr(http_client.socket, "create_connection", connect)
-    return attempts
 
 
 def send_get(url: str, **options) -> http_client.OutboundResponse:

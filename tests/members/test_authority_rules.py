@@ -1,7 +1,6 @@
 """Signing authority rules: effective roles, validation of the basis, and accepted evidence files."""
 
 import struct
-import zlib
 from datetime import UTC, date, datetime, timedelta
 
 import pytest
@@ -24,6 +23,7 @@ from portal.members.authority_rules import (
 )
 from portal.members.models import AUTHORITY_MOVES, AuthorityState
 from tests.members.conftest import PDF
+from tests.support.members.authority_files import HTML, SVG, png
 
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 
@@ -84,20 +84,6 @@ def test_authority_basis_errors_name_invalid_fields():
 # --- files ------------------------------------------------------------------------------------------
 
 
-def png(width=1, height=1):
-    def chunk(kind, data):
-        body = kind + data
-        return struct.pack(">I", len(data)) + body + struct.pack(">I", zlib.crc32(body))
-
-    header = struct.pack(">IIBBBBB", width, height, 8, 0, 0, 0, 0)
-    return (
-        b"\x89PNG\r\n\x1a\n"
-        + chunk(b"IHDR", header)
-        + chunk(b"IDAT", zlib.compress(b"\0\0"))
-        + chunk(b"IEND", b"")
-    )
-
-
 def jpeg(width=1, height=1, frame=b"\xc0"):
     sof = b"\xff" + frame + struct.pack(">HBHHB", 11, 8, height, width, 1) + b"\x01\x11\x00"
     return b"\xff\xd8\xff\xe0\x00\x04JF" + sof + b"\xff\xda\x00\x02abc\xff\xd9"
@@ -113,10 +99,6 @@ def test_jpeg_may_have_a_trailer_but_a_thumbnail_does_not_complete_it():
     photo = b"\xff\xd8\xff\xe1" + struct.pack(">H", len(jpeg()) + 2) + jpeg() + jpeg()[2:]
     assert detect_document_type(photo + b"\0\0Image_UTC_Data SEFT") == "image/jpeg"
     assert detect_document_type(photo[:-2]) is None
-
-
-SVG = b'<svg xmlns="http://www.w3.org/2000/svg"><script>alert(1)</script></svg>'
-HTML = b"<!doctype html><script>alert(1)</script>"
 
 
 @pytest.mark.asvs("5.2.1", "5.2.2", "5.2.6")

@@ -18,6 +18,7 @@ from portal.notifications.queue_status import MAX_PAUSE, get_queue_status, resum
 from portal.ops.monitoring.health import _check_mail
 from portal.signoffs.requests.codes import CODE_LIFETIME
 from tests.notifications.relay import HANG_UP
+from tests.support.notifications.queue import add_code, add_many, after
 from tests.support.scenarios.mail_queue import (
     AT,
     Backend,
@@ -30,33 +31,8 @@ from tests.support.scenarios.mail_queue import (
 pytestmark = pytest.mark.both_databases
 
 
-def after(**delta):
-    return AT + timedelta(**delta)
-
-
 def status():
     return db.read(get_queue_status, system_actor(AT))
-
-
-def add_many(count):
-    """Enqueue *count* invitation emails, each to a different recipient."""
-    for number in range(count):
-        enqueue_mail(str(number), to=f"m{number}@mizuki.example")
-
-
-def add_code(key="code"):
-    """Enqueue an email with a one-time code."""
-    context = {"reader": "Aya", "member": {"en": "Mizuki"}, "minutes": 10}
-    db.run(
-        outbox.enqueue_message,
-        system_actor(AT),
-        key=key,
-        to=f"{key}@mizuki.example",
-        language="en",
-        template="signoffs/code",
-        context=context,
-        secret={"code": "123456"},
-    )
 
 
 @pytest.mark.variation

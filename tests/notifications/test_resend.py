@@ -14,40 +14,21 @@ from portal.members.invitations import service as invitations
 from portal.members.models import Member, Seat
 from portal.notifications import outbox
 from portal.notifications.failures import resend
-from portal.notifications.models import Message, MessageState
+from portal.notifications.models import MessageState
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.links import open_link
 from portal.wiring.mail import is_email_relevant, reissue_email
 from tests.conftest import make_actor
 from tests.signoffs.conftest import make_scenario
-from tests.signoffs.requests.helpers import (
-    anonymous_actor,
-    get_code,
-    latest_token,
-    manage,
-    open_vote,
-    send_request,
-)
+from tests.signoffs.requests.helpers import anonymous_actor, get_code, latest_token, manage, send_request
 from tests.support.dismissal import dismiss_requests
+from tests.support.notifications.failed_emails import execute, fail, vote
 from tests.support.scenarios.mail_queue import enqueue_mail, list_message_rows
 from tests.support.scenarios.voting_site import site
 
-__all__ = ["make_scenario", "site"]
+__all__ = ["make_scenario", "site", "vote"]
 
 POLICY = resend.ResendPolicy(is_email_relevant, reissue_email)
-
-
-def execute(statement):
-    with db.transaction() as session:
-        session.execute(statement)
-
-
-def fail(*templates, error="550 5.4.5 Daily user sending limit exceeded", **values):
-    """Fail the queued emails of these templates, and deliver the others."""
-    queued = sa.update(Message).where(Message.state == MessageState.queued).values(secret=None)
-    values = {"state": MessageState.failed, "last_error": error, "next_at": datetime.now(UTC), **values}
-    execute(queued.where(Message.template.in_(templates)).values(**values))
-    execute(queued.values(state=MessageState.sent))
 
 
 def list_queued():
@@ -69,11 +50,6 @@ def invite(member_id, email="new@company.example"):
         member_id=member_id,
         by_staff=True,
     )
-
-
-@pytest.fixture
-def vote(site):
-    return open_vote(site.scenario)
 
 
 def test_resend_all_requeues_failed_emails_once_with_new_links(site, vote, monkeypatch):

@@ -14,8 +14,8 @@ from portal.notifications.failures import warning
 from portal.notifications.models import Message
 from portal.web.hooks import EXTENSION_KEY
 from tests.conftest import make_actor
-from tests.notifications.test_resend import execute, fail, vote
 from tests.signoffs.conftest import make_scenario
+from tests.support.notifications.failed_emails import execute, fail, vote
 from tests.support.scenarios.mail_queue import Backend, use_backend
 from tests.support.scenarios.voting_site import site
 

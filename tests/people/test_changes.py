@@ -26,44 +26,16 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.voiding.service import review_approvals
 from tests.signoffs.requests.conftest import draft, vote
 from tests.signoffs.requests.helpers import EMAIL, client_with, latest_token, send_request, start_code_session
-from tests.signoffs.requests.test_mailbox import update
+from tests.support.people.changes import KANA, RIN, change, edit, entries, make_kana_contact, post_form
 from tests.support.scenarios.renames import run_jobs
 from tests.support.sessions import client_for
+from tests.support.signoffs.mailbox import update
 
 __all__ = ["draft", "vote"]
-
-KANA = CompanyPerson(EMAIL, "Kana Mori", "Counsel")
-RIN = CompanyPerson("rin@company.example", "Rin Oda")
-
-
-def change(scenario, use_case, member=0, **arguments):
-    return db.run(use_case, scenario.staff, member_id=scenario.member_ids[member], **arguments)
-
-
-def entries(scenario, member=0):
-    return {entry.person.email: entry for entry in change(scenario, list_people, member)}
 
 
 def colleagues(scenario):
     return db.fetch(list_colleagues).get(scenario.member_ids[0], [])
-
-
-def make_kana_contact(scenario, member=0):
-    email = change(scenario, get_member, member).contact_email
-    change(scenario, people.correct_person, member, email=email, person=KANA)
-
-
-def post_form(client, path, field, **changes):
-    """Submit the form that has *field* with its defaults, as a browser would."""
-    response = client.get(path, follow_redirects=True)
-    form = next(form for form in lxml.html.fromstring(response.text).forms if field in form.inputs)
-    data = dict(form.form_values()) | changes
-    return client.post(form.action or response.request.path, data=data, follow_redirects=True)
-
-
-def edit(app, scenario, page, address, **changes):
-    path = f"/members/{scenario.member_ids[0]}/people/{page}?person={entries(scenario)[address].id}"
-    return post_form(client_for(app, scenario.staff.person_id), path, "email", **changes)
 
 
 def can_open(app, scenario, session):

@@ -16,13 +16,13 @@ from flask.testing import FlaskClient
 from werkzeug.test import TestResponse
 
 from portal import db
-from portal.core.actor import Actor, FactorKind, system_actor
+from portal.core.actor import Actor, FactorKind
 from portal.core.errors import NotFound
 from portal.core.permissions import Role
 from portal.identity import sessions
 from portal.identity.accounts import disable_account
-from portal.identity.mfa.demo_authenticator import enrol_demo_authenticator, issue_demo_code
-from portal.identity.people.service import create_person, find_person
+from portal.identity.mfa.demo_authenticator import issue_demo_code
+from portal.identity.people.service import find_person
 from portal.identity.sessions import SessionView
 from portal.members.invitations.overview import get_join_statuses
 from portal.members.seats.service import list_person_seats
@@ -33,12 +33,12 @@ from tests.application import html_checks
 from tests.application.rows import insert
 from tests.application.small_app import small_app, submit
 from tests.conftest import make_actor
-from tests.support.sessions import client_for, ensure_authenticator, restore_step_up
+from tests.support.rehearsal.accounts import NON_DEMO_PASSWORD, create_account, now
+from tests.support.sessions import client_for, restore_step_up
 from tests.support.stubs import replace_function
 from tests.upgrade.client import Browser
 
 USERS = [demo.STAFF_EMAIL, demo.OFFICER_EMAIL, *demo.FEATURED_EMAILS]
-NON_DEMO_PASSWORD = "seven herons cross the bridge"
 FORWARDING_HEADERS = [
     "Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP", "Via",
     "X-Original-Host", "True-Client-IP", "CF-Connecting-IP", "CDN-Loop",
@@ -55,20 +55,6 @@ def app(tmp_path: Path, sqlite_database: db.Database) -> Iterator[Flask]:
     with small_app(tmp_path, sqlite_database, demo=True) as application:
         restore_step_up(application)
         yield application
-
-
-def now() -> Actor:
-    """Return the system actor at the current time."""
-    return system_actor(datetime.now(UTC))
-
-
-def create_account(email: str, *, password: str = scenario.PASSWORD, demo_authenticator: bool = True) -> str:
-    person = db.run(create_person, now(), email=email, name="試験 花子", language="ja", password=password)
-    if demo_authenticator:
-        db.run(enrol_demo_authenticator, now(), person_id=person.id)
-    else:
-        ensure_authenticator(person.id)
-    return person.id
 
 
 def change_settings(app: Flask, **changes: Any) -> None:

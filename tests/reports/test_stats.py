@@ -2,8 +2,6 @@
 
 import csv
 import io
-from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import replace
 from datetime import timedelta
 
@@ -28,6 +26,7 @@ from tests.application.small_app import client_with_new_seat, small_app
 from tests.conftest import make_actor
 from tests.signoffs.scenario import AT, EXAMPLE, build_scenario
 from tests.support.sessions import client_for
+from tests.support.statements import record_statements
 from tests.works.sample_lists import make_works_scenario
 
 pytestmark = pytest.mark.both_databases
@@ -62,18 +61,6 @@ def client_for_actor(app, act):
 
 def collect_stats(scenario, act=None):
     return db.read(stats.collect_campaign_stats, act or scenario.staff, scenario.campaign_id)
-
-
-@contextmanager
-def record_statements() -> Iterator[list[str]]:
-    executed: list[str] = []
-
-    def record(_connection, _cursor, statement, *_rest) -> None:
-        executed.append(statement)
-
-    sa.event.listen(sa.Engine, "before_cursor_execute", record)
-    yield executed
-    sa.event.remove(sa.Engine, "before_cursor_execute", record)
 
 
 def download_csv(client, scenario, name):

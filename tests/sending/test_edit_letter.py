@@ -29,9 +29,9 @@ from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from tests.conftest import make_actor
 from tests.sending.link_visitor import JANE, read_mail
 from tests.sending.review_page import site  # noqa: F401 - a fixture
-from tests.sending.test_without_mail_server import enter_server
 from tests.support.scenarios.corrections import change_recipient
 from tests.support.scenarios.shared_draft import read_form
+from tests.support.sending.mail_server import enter_server
 
 pytestmark = pytest.mark.both_databases
 

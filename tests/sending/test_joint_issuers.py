@@ -6,7 +6,6 @@ import io
 import pytest
 
 from portal import db
-from portal.campaigns import service as campaigns
 from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.core.errors import Conflict, ValidationError
 from portal.drafting.imports.reader import import_text
@@ -28,10 +27,11 @@ from tests.sending.link_visitor import JANE, YAMADA, read_mail, revise
 from tests.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
 from tests.sending.sent_rounds import list_rounds
 from tests.sending.signatories import list_choices, list_signatories, sign
-from tests.sending.test_terms import reopen_review
 from tests.signoffs.rounds.review_form import read_review_form
 from tests.signoffs.scenario import make_answer
 from tests.support.scenarios.office import LETTER
+from tests.support.sending.addressee import set_addressee
+from tests.support.sending.terms import reopen_review
 
 visit = signatories.visit  # the fixture
 
@@ -45,13 +45,6 @@ def validate(office, view, answer):
         return validate_answer_content(session, view, approve, answer, "", None)[0]
 
     return db.read(check, office.staff)
-
-
-def set_addressee(office, names):
-    campaign = db.read(campaigns.get_campaign, office.staff, office.letter.campaign_id)
-    unchanged = {name: getattr(campaign, name) for name in ("title", "summary", "order_rule")}
-    addressee = {**campaign.addressee, "names": names}
-    db.run(campaigns.update_campaign, office.staff, campaign_id=campaign.id, addressee=addressee, **unchanged)
 
 
 @pytest.mark.integration

@@ -6,7 +6,6 @@ from urllib.parse import urlsplit
 
 import lxml.html
 import pytest
-import sqlalchemy as sa
 
 from portal import db
 from portal.document.edits import make_rewording
@@ -19,80 +18,21 @@ from portal.drafting.docx.writer import DocxMetadata, write_docx
 from portal.drafting.imports.reader import import_text
 from portal.drafting.service import load_revision
 from portal.drafting.visibility import Audience
-from portal.notifications import mailer
-from portal.notifications.content.rendering import render_email
-from portal.notifications.models import Message
 from portal.sending import service as sending
 from portal.sending.drafts import create_letter
 from portal.sending.signers import read_signer_table
-from portal.signoffs.answers import participation
 from portal.signoffs.requests import links, scope
 from portal.signoffs.requests import service as requests
 from portal.web.access import PUBLIC, get_endpoint_access
 from portal.works.claims.emails import ask_claimants, find_askable_claims
-from portal.works.fields.work import WorkKind, WorkRow
-from portal.works.lists.service import get_works_list, replace_rows
-from portal.works.submissions import service as submissions
 from portal.works.submissions.review import return_submission
 from tests.application.small_app import submit
 from tests.drafting.docx.word_editor import read_part
 from tests.sending.link_visitor import Visitor
-from tests.signoffs.requests.helpers import (
-    anonymous_actor,
-    client_with,
-    configure,
-    latest_token,
-    read_secret,
-    start_code_session,
-)
-from tests.support.scenarios.link_signer import actor_at
+from tests.signoffs.requests.helpers import anonymous_actor, configure, latest_token, read_secret
 from tests.support.scenarios.office import LETTER
+from tests.support.sending.link_holders import JANE, LINES, OMAR, YUI, Holder, read_emails
 from tests.works.claims.conftest import all_public  # noqa: F401 - a fixture
-
-JANE, OMAR, YUI = "jane@acme.example", "omar@acme.example", "yui@aozora.example"
-LINES = f"ACME, Jane Smith, {JANE}\nAozora Ltd, Yui Ono, {YUI}"
-
-
-class Holder:
-    """A person who has opened their link and entered a code."""
-
-    def __init__(self, app, office, token):
-        self.session = start_code_session(token)
-        self.client = client_with(app, self.session)
-        self.home = f"/campaigns/{office.letter.campaign_id}/works"
-        self.act = actor_at(app, self.session, self.home)
-        self.scope = {"campaign_id": office.letter.campaign_id, "member_id": self.act.member_id}
-        db.run(participation.join_letter, self.act, letter_id=office.letter.id)
-
-    def submit_list(self, *titles):
-        db.run(
-            replace_rows,
-            self.act,
-            **self.scope,
-            rows=[
-                WorkRow(
-                    title,
-                    kind=WorkKind.film,
-                    published="2013",
-                    url=f"https://films.example/{title.split()[0]}",
-                )
-                for title in titles
-            ],
-        )
-        version = db.read(get_works_list, self.act, **self.scope).version
-        return db.run(submissions.submit_list, self.act, **self.scope, consent="public", shown=version)
-
-
-def read_emails(template):
-    """Return the text and the personal link's token of each queued email of this kind, by recipient."""
-    query = sa.select(Message.recipient, Message.context, Message.secret).where(Message.template == template)
-    emails = {}
-    for to, context, secret in db.read(lambda session, _act: session.execute(query).all(), anonymous_actor()):
-        assert to not in emails
-        values = {**context, **mailer.get_mailer().decrypt(secret)}
-        text = render_email(template, "en", values, mailer.get_mailer())[1]
-        emails[to] = text, re.search(r"/sign/([\w-]+)", text)[1]
-    return emails
 
 
 def open_link(token):

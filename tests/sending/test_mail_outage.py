@@ -13,19 +13,15 @@ from tests.identity.pages import small_app
 from tests.notifications.relay import Relay
 from tests.ops.backup.conftest import stamp_head_revision
 from tests.support.scenarios.office import create_office
+from tests.support.sending.relay import relay
 from tests.support.sessions import client_for
+
+__all__ = ["relay"]
 
 pytestmark = pytest.mark.integration
 
 SIGNERS = [f"signer@company{number}.example" for number in range(200)]
 PAUSED = "Sending emails is paused."
-
-
-@pytest.fixture
-def relay():
-    server = Relay()
-    yield server
-    server.stop()
 
 
 def run_worker(at):

@@ -31,9 +31,9 @@ from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import submit_list
 from tests.application.small_app import client_of, submit
 from tests.identity.pages import small_app
-from tests.reports.test_stats import record_statements
-from tests.sending.test_link_holders import JANE, LINES, YUI, Holder, read_emails
 from tests.support.scenarios.office import LETTER, create_office
+from tests.support.sending.link_holders import JANE, LINES, YUI, Holder, read_emails
+from tests.support.statements import record_statements
 
 pytestmark = pytest.mark.integration
 

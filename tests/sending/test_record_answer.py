@@ -8,10 +8,6 @@ import pytest
 
 from portal import db
 from portal.campaigns.secrets import list_terms
-from portal.core.actor import system_actor
-from portal.core.permissions import Role
-from portal.identity.people.service import create_person
-from portal.members.seats.service import add_seat
 from portal.sending.signers import read_signer_table
 from portal.signoffs import tally
 from portal.signoffs.signed_works.confirmation import report_unsigned_list
@@ -22,9 +18,9 @@ from tests.sending.review_page import site  # noqa: F401 - a fixture
 from tests.sending.signatories import list_signatories
 from tests.signoffs.views.browsing import Page
 from tests.support.scenarios.office import LINES
+from tests.support.sending.staff_colleague import ACME, KIM, ORLA, add_colleague
 
 pytestmark = pytest.mark.integration
-ACME, KIM, ORLA = "Acme, Inc.", "kim@ha.example", "orla@boyne.example"
 APPROVE, EMAIL = "Record approval and authority to send", "Yes, add us. <b>Jane</b>"
 
 
@@ -46,13 +42,6 @@ def find_links(staff, view):
 def open_form(staff, view):
     (path,) = find_links(staff, view)
     return Page(staff, staff.get(path))
-
-
-def add_colleague(office):
-    system = system_actor(office.staff.at)
-    person = db.run(create_person, system, email=KIM, name="Kim Roe", language="en")
-    db.run(add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])
-    return replace(office.staff, person_id=person.id)
 
 
 def count_visible_words(page):

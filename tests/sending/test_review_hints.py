@@ -11,9 +11,9 @@ from portal.identity.people.service import create_person
 from portal.members.seats.service import add_seat
 from portal.sending.drafts import create_letter
 from tests.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
-from tests.sending.test_without_mail_server import enter_server
 from tests.signoffs.rounds.review_form import read_review_form
 from tests.support.scenarios.office import LETTER
+from tests.support.sending.mail_server import enter_server
 
 pytestmark = pytest.mark.variation
 

@@ -11,8 +11,8 @@ from portal.members.registry.service import edit_member, load_member
 from portal.members.registry.validation import MemberRow
 from portal.sending import drafts
 from tests.sending.link_visitor import JANE, Visitor, read_mail, revise
-from tests.sending.test_colleagues import get_signer, set_contact, settle_endings
 from tests.support.scenarios.status_page import ACME
+from tests.support.sending.colleagues import get_signer, set_contact, settle_endings
 
 INFO = "legal@acme.example"
 ANSWER = {"title": "Counsel", "naming": "public"}

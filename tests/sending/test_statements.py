@@ -14,7 +14,7 @@ from portal.letters.preflight.service import check_statement
 from portal.letters.record.schema import Consent, ScheduledWork
 from portal.signoffs.rounds.closing import cancel_round
 from tests.sending.review_page import open_review, site  # noqa: F401 - a fixture
-from tests.sending.test_joint_issuers import set_addressee
+from tests.support.sending.addressee import set_addressee
 
 
 def is_statement(office):

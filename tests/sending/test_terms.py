@@ -15,6 +15,7 @@ from portal.signoffs.rounds.extension import restrict_visibility
 from tests.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
 from tests.sending.sent_rounds import list_rounds
 from tests.signoffs.rounds.review_form import read_review_form
+from tests.support.sending.terms import reopen_review
 
 pytestmark = pytest.mark.variation
 
@@ -25,11 +26,6 @@ CUSTOM = {
     "rule.1.kind": "must_include",
     "rule.1.members": "new-青空",
 }
-
-
-def reopen_review(site):  # noqa: F811
-    site.scenario.edit("keep", "never raise")
-    return site.get(site.scenario.staff, f"/drafts/{site.scenario.letter.id}/review")
 
 
 @pytest.mark.integration

@@ -1,18 +1,17 @@
 """An installation in real use holds its emails until a server is entered, and Review warns of delays."""
 
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
 import pytest
 
 from portal import db
-from portal.core.actor import system_actor
 from portal.notifications import mailer, outbox
-from portal.notifications.delivery import can_deliver, deliver_due
-from portal.ops.settings import store
+from portal.notifications.delivery import deliver_due
 from portal.sending.review import check_review
 from portal.signoffs.rounds.terms import RoundTerms
 from tests.identity.pages import small_app
-from tests.sending.test_mail_outage import relay
+from tests.support.sending.mail_server import enter_server, run_worker
+from tests.support.sending.relay import relay
 from tests.support.servers import free_port
 
 __all__ = ["relay"]
@@ -23,20 +22,6 @@ BASE_URL = "https://letters.ha.example"
 @pytest.fixture
 def app(tmp_path, database):
     return small_app(tmp_path / "data", base_url=BASE_URL, private_servers=True)
-
-
-def enter_server(app, port, **values):
-    values |= {"RENSHO_MAIL": f"smtp://127.0.0.1:{port}", "RENSHO_MAIL_FROM": "letters@ha.example"}
-    secrets = app.extensions["rensho-settings"].secrets
-    db.run(
-        lambda session, _act: store.write_section(session, store.Section.mail, values, secrets),
-        system_actor(datetime.now(UTC)),
-    )
-
-
-def run_worker(at):
-    while can_deliver(system_actor(at)):
-        deliver_due(at)
 
 
 @pytest.mark.both_databases

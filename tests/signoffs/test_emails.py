@@ -1,7 +1,5 @@
 """Sign-off emails render in both languages and reach the right recipients."""
 
-from types import SimpleNamespace
-
 import pytest
 import sqlalchemy as sa
 
@@ -19,8 +17,8 @@ from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.signoffs.rounds.closing import cancel_round, close_due_rounds
 from tests.signoffs.scenario import DEADLINE
 from tests.support.scenarios.corrections import amend, submit_objection
+from tests.support.signoffs.email_samples import MAIL
 
-MAIL = SimpleNamespace(base_url="https://portal.association.example", timezone="Asia/Tokyo")
 TEMPLATES = {
     "opened", "request", "receipt", "reserved", "answered", "countersign", "quorum_lost",
     "cancelled", "lapsed", "lapsed_staff", "refused", "sent_back", "correction", "corrected", "objected",

@@ -44,3 +44,13 @@ def test_source_lint_allows_model_imports_only_within_their_package(tmp_path: Pa
 def test_source_lint_fails_when_there_are_no_models(tmp_path: Path, capsys) -> None:
     assert source_lint.main(tmp_path, grimp.ImportGraph()) == 1
     assert "no models to check" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    "line", ["from tests.works.test_views import page", "from tests.works import test_views"]
+)
+def test_source_lint_fails_on_import_from_a_test_module(tmp_path: Path, graph, capsys, line) -> None:
+    (tmp_path / "tests").mkdir()
+    (tmp_path / "tests/test_other.py").write_text(line, "utf-8")
+    assert source_lint.main(tmp_path, graph) == 1
+    assert capsys.readouterr().out.startswith("tests/test_other.py: imports a test module")

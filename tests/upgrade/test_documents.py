@@ -19,10 +19,11 @@ from portal.letters.record import images
 from portal.letters.service import get_full_record
 from portal.letters.verification.pdf_reader import SealedPdf
 from portal.signoffs.receipts import pdf
-from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, ReceiptLayout, render_receipt_pdf
+from portal.signoffs.receipts.pdf import ReceiptLayout, render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from tests.cli import runner
 from tests.lib.pdf.poppler import extract_pdf_pages, extract_pdf_text, strip_whitespace
+from tests.support.upgrade.documents import read_receipt
 from tests.upgrade.conftest import BASELINES, run_command
 
 pytestmark = pytest.mark.rendering
@@ -61,13 +62,6 @@ def garbled_wording(monkeypatch):
     """Change every message in every language, English included, and make all CLDR data unusable."""
     monkeypatch.setattr("portal.core.i18n.messages.load_catalogue", PrefixCatalogue)
     monkeypatch.setattr(Locale, "_data", property(lambda _locale: pytest.fail("CLDR data was read")))
-
-
-def read_receipt(baseline, name):
-    """Return a stored receipt PDF, its embedded proof and the log's key."""
-    pdf = (baseline.snapshot / "receipts" / name).read_bytes()
-    proof = json.loads(SealedPdf(pdf).embedded_files()[PROOF_ATTACHMENT_NAME])
-    return pdf, proof, (baseline.snapshot / "downloads" / "log.vkey").read_text("utf-8")
 
 
 def test_every_release_has_a_baseline_with_receipts():

@@ -1,6 +1,5 @@
 """A data folder or backup written by an earlier release works with the current code."""
 
-import hashlib
 import io
 import json
 import sqlite3
@@ -12,6 +11,7 @@ import pytest
 
 from portal import db
 from portal.core.ids import new_id
+from tests.support.upgrade.documents import assert_registered
 from tests.upgrade.client import ApiClient, Browser
 from tests.upgrade.conftest import run_command, sign_in
 
@@ -57,11 +57,6 @@ def assert_data_intact(app, baseline):
         download = staff.download_file(url)
         if name != "certificate.pdf":  # It is not frozen: see test_documents.py.
             assert download == (baseline.snapshot / "downloads" / name).read_bytes(), url
-
-
-def assert_registered(api, pdf, reference):
-    response = api.send_request("POST", "/verify", json={"sha256": hashlib.sha256(pdf).hexdigest()})
-    assert reference in response.text
 
 
 def restore_backup(app, baseline):

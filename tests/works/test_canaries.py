@@ -48,9 +48,9 @@ from portal.works.submissions.review import return_submission, save_work_remark
 from tests.application.html_checks import ValidatingClient, page, text_of
 from tests.application.rows import insert
 from tests.application.small_app import client_with_new_seat, small_app
-from tests.application.test_log_privacy import served
 from tests.journeys.setup_steps import create_officer, load_brief_without_exhibits
 from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.application.public_log import served
 from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 from tools.access_docs import BY_TOKEN
 

@@ -19,8 +19,8 @@ from portal.drafting.composition.clauses import (
     check_clause_usable,
     load_builtin_clauses,
 )
-from portal.identity.people.service import create_person
 from tests.conftest import make_actor
+from tests.support.drafting.users import create_user
 
 REASON = "Read against the official text."
 CUSTOM_CLAUSE = Clause(
@@ -37,13 +37,6 @@ CUSTOM_CLAUSE = Clause(
     contested_by="",
     keep={"en": ("generally",), "ja": ("原則として",)},
 )
-
-
-def create_user(role, name):
-    def make(session, act):
-        return create_person(session, act, email=f"{role}@association.example", name=name, language="en")
-
-    return make_actor(role, person_id=db.run(make, make_actor(Role.system)).id, person_name=name)
 
 
 @pytest.fixture

@@ -11,8 +11,8 @@ from portal.jobs.worker import Worker
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from portal.notifications.models import Message
-from tests.drafting.discussion.test_proposals import propose, rewording
 from tests.signoffs.scenario import build_scenario
+from tests.support.drafting.proposals import propose, rewording
 from tests.support.scenarios.comments import get_signatory, post_comment
 
 pytestmark = pytest.mark.both_databases

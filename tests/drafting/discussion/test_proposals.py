@@ -10,12 +10,19 @@ from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.document import edits, plain_text
 from portal.document.diff import diff_text, rebuild_new_text, rebuild_old_text
 from portal.document.edits import ChangeKind, TextChange
-from portal.drafting import service, working_copy
+from portal.drafting import service
 from portal.drafting.discussion import decisions, proposal_queries, proposals
 from portal.drafting.discussion.proposal_rebase import PassageChanged
 from portal.drafting.models import ProposalState
 from portal.drafting.visibility import Audience, SharingMode
 from tests.signoffs.scenario import build_scenario
+from tests.support.drafting.proposals import (
+    edit_working_copy,
+    get_working_text,
+    list_proposals,
+    propose,
+    rewording,
+)
 from tests.support.scenarios.comments import get_latest_revision, get_passage, get_signatory, set_sharing
 from tests.support.stubs import replace_function
 
@@ -23,48 +30,6 @@ from tests.support.stubs import replace_function
 @pytest.fixture
 def scenario(database):
     return build_scenario(2)
-
-
-def propose(scenario, *changes, act=None, **kw):
-    arguments = {"language": "en", "reason": "Clearer.", "audience": Audience.staff, **kw}
-    return db.run(
-        proposals.create_proposals,
-        act or get_signatory(scenario),
-        revision_id=get_latest_revision(scenario).id,
-        changes=changes,
-        **arguments,
-    )
-
-
-def rewording(scenario, new="We ask for an answer.", language="en"):
-    place, passage = get_passage(scenario, language)
-    return edits.make_rewording(place, passage, new)
-
-
-def get_working_text(scenario, language="en"):
-    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
-    return plain_text.parse_source(copy[language].text)
-
-
-def edit_working_copy(scenario, change, language="en"):
-    """Edit the working copy directly, as staff."""
-    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
-    text = plain_text.text_to_source(
-        edits.apply_changes(plain_text.parse_source(copy[language].text), [change]), language
-    )
-    db.run(
-        working_copy.save_texts,
-        scenario.staff,
-        letter_id=scenario.letter_id,
-        texts={language: text},
-        versions={language: copy[language].version},
-    )
-
-
-def list_proposals(scenario, act=None):
-    return db.read(
-        proposal_queries.list_proposals, act or scenario.staff, revision_id=get_latest_revision(scenario).id
-    )
 
 
 def list_emailed_outcomes(scenario):

@@ -9,6 +9,7 @@ from portal.drafting.imports.languages import detect_language
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.reader import build_letter, import_file, import_text
 from tests.drafting.letters import ENGLISH, GERMAN, JAPANESE, to_source
+from tests.support.drafting.pasted_text import WORD_HTML
 
 
 def losses(imported):
@@ -99,13 +100,6 @@ def test_an_overwide_table_becomes_paragraphs():
     assert list(losses(imported)) == ["wide_table"]
 
 
-WORD_HTML = """<html><head><style>p{color:red}</style></head><body><!--StartFragment-->
-<p class=MsoNormal>An area of 3 m<sup>2</sup> is <b>too
-small</b>.<a href="#_ftn1" name="_ftnref1"><span><![if !supportFootnotes]>[1]<![endif]></span></a><o:p></o:p></p>
-<p class=MsoListParagraph style='mso-list:l0 level1 lfo1'><![if !supportLists]><span style='mso-list:Ignore'>4.<span>&nbsp;</span></span><![endif]>Defer</p>
-<p class=MsoListParagraph style='mso-list:l0 level2 lfo1'><![if !supportLists]><span style='mso-list:Ignore'>a)<span>&nbsp;</span></span><![endif]>ferries</p>
-<p style='mso-list:l1 level1 lfo2'><span style='font-family:Symbol'><span style='mso-list:Ignore'>·</span></span>Meet</p>
-<div style='mso-element:footnote' id=ftn1><p><a href="#_ftnref1" name="_ftn1">[1]</a> The <i>survey</i>.</p></div></body></html>"""
 DOCS_HTML = """<meta charset="utf-8"><b style="font-weight:normal;" id="docs-internal-guid-1"><h2><span>Effect</span></h2>
 <p><span style="font-weight:400">Plain </span><span style="font-weight:700">bold</span> <a href="https://a.example"><span style="text-decoration:underline">link</span></a></p>
 <ol><li aria-level="1"><p><span>One</span></p></li><ol><li aria-level="2" style="list-style-type:lower-alpha"><p>Sub</p></li></ol><li><p>Two</p></li></ol>

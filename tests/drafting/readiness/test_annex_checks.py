@@ -12,7 +12,7 @@ from portal.drafting.readiness.consistency_checks import (
     find_moved_annexes,
 )
 from portal.drafting.readiness.context import CheckContext
-from tests.drafting.readiness.test_checks import GOOD
+from tests.support.drafting.ready_letter import GOOD
 
 OWN = {"brief": None, "exhibits": frozenset(), "has_schedule": False}
 

@@ -8,7 +8,7 @@ from portal.drafting.composition.clauses import ClauseStatus
 from portal.drafting.filters import STATE_LABELS, get_first_sentence
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
-from tests.drafting.composition.test_library import create_user
+from tests.support.drafting.users import create_user
 
 CLAUSE_FORM = {
     "id": "uk-voice",

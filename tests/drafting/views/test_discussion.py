@@ -14,13 +14,8 @@ from portal.drafting.visibility import SharingMode
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
 from tests.application.small_app import client_of, submit
-from tests.drafting.discussion.test_proposals import (
-    edit_working_copy,
-    get_working_text,
-    list_proposals,
-    propose,
-)
 from tests.signoffs.scenario import build_scenario, start_of_minute
+from tests.support.drafting.proposals import edit_working_copy, get_working_text, list_proposals, propose
 from tests.support.scenarios.comments import get_latest_revision, get_passage, get_signatory, post_comment
 
 

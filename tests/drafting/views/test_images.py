@@ -20,10 +20,10 @@ from portal.lib.pdf.images import describe_image
 from portal.ops.backup.file_refs import list_referenced_digests, list_required_digests
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.pdf import render_receipt_pdf
-from tests.application.html_checks import page
 from tests.application.small_app import client_of
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.scenario import build_scenario
+from tests.support.drafting.images import list_image_urls
 from tests.support.scenarios.editor_form import get_form_fields, get_saved_texts
 from tests.support.scenarios.images import make_image
 
@@ -44,12 +44,6 @@ def with_image(body_image):
     """Return a change for `SignoffScenario.publish` that adds the image."""
     block = Block("", BlockKind.image, "Fees by year", image=body_image)
     return lambda code, text: append_to_body(text, block, code)
-
-
-def list_image_urls(response):
-    return [
-        image.get("src") for image in page(response.text).iter("img") if image.get("class") == "letter-image"
-    ]
 
 
 @pytest.mark.integration

@@ -28,33 +28,15 @@ from tests.identity.sso.mock_provider import (
     to_public_jwk,
 )
 from tests.identity.sso.world import BROWSER, SsoWorld, count_sign_in_rows, make_anonymous_actor
+from tests.support.sso.tampering import with_callback, with_claims, with_token_response
 from tests.support.tiers import PATIENCE
 
 NOW = lambda: int(time.time())  # noqa: E731 - read at each use
 
 
-def with_claims(**changes: Any) -> ProviderFaults:
-    """Override ID token claims. None removes a claim."""
-    return ProviderFaults(
-        claims=lambda default: {k: v for k, v in {**default, **changes}.items() if v is not None}
-    )
-
-
 def with_metadata(**changes: Any) -> ProviderFaults:
     return ProviderFaults(
         metadata=lambda default: {k: v for k, v in {**default, **changes}.items() if v is not None}
-    )
-
-
-def with_token_response(**changes: Any) -> ProviderFaults:
-    return ProviderFaults(
-        answer=lambda default: {k: v for k, v in {**default, **changes}.items() if v is not None}
-    )
-
-
-def with_callback(**changes: Any) -> ProviderFaults:
-    return ProviderFaults(
-        response=lambda default: {k: v for k, v in {**default, **changes}.items() if v is not None}
     )
 
 

@@ -13,11 +13,11 @@ from portal.identity.sso.diagnostics import ProviderTestResult, probe_provider
 from portal.identity.sso.providers import disable_provider
 from tests.identity.pages import Browser
 from tests.identity.sso.mock_provider import ProviderFaults
-from tests.identity.sso.test_step_up import age_sessions, assert_rejected, reauthenticate, signed_in
 from tests.identity.sso.vendors import TENANT, Entra, Google, Keycloak, Okta, Vendor
 from tests.identity.sso.world import SsoWorld, count_sign_in_rows
 from tests.support.scenarios.sso_flow import administrator, finish_flow, start_flow
 from tests.support.scenarios.sso_flow import world as pages
+from tests.support.sso.step_up import age_sessions, assert_rejected, reauthenticate, signed_in
 
 __all__ = ["pages"]
 VENDORS = {Entra: presets.ENTRA, Google: presets.GOOGLE, Okta: presets.OKTA, Keycloak: presets.KEYCLOAK}

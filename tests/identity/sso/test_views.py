@@ -19,7 +19,6 @@ from portal.identity.sso.providers import build_sso_config, disable_provider
 from tests.application.rows import insert
 from tests.identity.pages import Browser
 from tests.identity.sso.mock_provider import ProviderFaults
-from tests.identity.sso.test_hostile import with_callback, with_claims, with_token_response
 from tests.identity.sso.world import TOKEN, count_sign_in_rows
 from tests.support.scenarios.sso_flow import (
     PASSWORD,
@@ -29,6 +28,7 @@ from tests.support.scenarios.sso_flow import (
     start_flow,
     world,
 )
+from tests.support.sso.tampering import with_callback, with_claims, with_token_response
 
 __all__ = ["world"]  # fixtures
 

@@ -24,6 +24,7 @@ from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_pages
 from tests.signoffs.scenario import BOTH_LEVELS, STRICT
 from tests.support.dismissal import dismiss_requests
+from tests.support.letters.countersigning import sign_and_issue
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.round_progress import OUTSIDER, send_for_signature
 
@@ -38,18 +39,6 @@ def installation(tmp_path):
 @pytest.fixture
 def scenario(database, make_scenario):
     return make_scenario()
-
-
-def sign_and_issue(scenario, installation, act=None):
-    return db.run(
-        issuance.countersign_and_issue,
-        act or scenario.officers[0],
-        round_id=scenario.round.id,
-        revision_digest=scenario.round.revision_digest,
-        frame_digest=scenario.round.frame_digest,
-        house=installation,
-        accept_empty_annex=True,
-    )
 
 
 @BOTH_LEVELS

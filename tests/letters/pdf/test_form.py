@@ -1,10 +1,8 @@
 """The form of a letter from layout 5 on: opening, numbers, closing, signature block and running heads."""
 
-import io
 import subprocess
 
 import pytest
-from PIL import Image
 
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.pdf.page_template import LayoutContext
@@ -16,12 +14,7 @@ from portal.lib.pdf.page_balance import paginate_balanced
 from portal.lib.pdf.pagination import DrawingBlock
 from tests.letters.pdf.form_records import OFFICER, RECORD, SCHEDULE, assert_in_order, make_record, read_pages
 from tests.lib.pdf.poppler import strip_whitespace
-
-
-def make_png(colour):
-    out = io.BytesIO()
-    Image.new("RGB", (90, 30), colour).save(out, "PNG")
-    return out.getvalue()
+from tests.support.letters.images import make_png
 
 
 @pytest.mark.parametrize(

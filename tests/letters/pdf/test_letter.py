@@ -22,6 +22,7 @@ from tests.lib.pdf.examples import (
     make_work_rows,
 )
 from tests.lib.pdf.poppler import check_with_qpdf, extract_pdf_pages, extract_pdf_text, strip_whitespace
+from tests.support.letters.printed_text import strip_headers_and_footers
 
 
 def render_sample(**options):
@@ -58,13 +59,6 @@ def test_pdf_contains_all_approved_text_unchanged(languages, tmp_path):
     for text in iter_printed_strings(record):
         for line in text.split("\n"):
             assert strip_whitespace(line) in pdf_text, line
-
-
-def strip_headers_and_footers(text):
-    """Remove page headers and footers, which interrupt a paragraph that spans two pages."""
-    prefixes = ("Page ", "FCA-2026-0001   ")
-    lines = [line for line in text.split("\n") if not line.startswith(prefixes)]
-    return "\n".join(line for line in lines if not line.endswith("ページ"))
 
 
 @pytest.mark.integration

@@ -4,27 +4,14 @@ Verification renders an issued letter's record again and compares the pages, so 
 every issued letter fail. For a deliberate change, increase `layouts.CURRENT` and keep the old layout.
 """
 
-import hashlib
-import io
-
 import pytest
-from pyhanko.pdf_utils.reader import PdfFileReader
 
 from portal.letters.pdf.letter import render_letter_pdf
-from portal.letters.verification.pdf_reader import _serialize_object
 from tests.drafting.letters import ENGLISH, JAPANESE, import_document
 from tests.lib.pdf.examples import make_sample_letter, make_schedule_csv
+from tests.support.letters.digests import document_digest
 
 pytestmark = pytest.mark.rendering
-
-
-def document_digest(pdf):
-    """Hash every object with its streams decompressed, so that the zlib version does not matter."""
-    reader = PdfFileReader(io.BytesIO(pdf))
-    digest = hashlib.sha256()
-    for ref in sorted(reader.xrefs.explicit_refs_in_revision(0), key=lambda ref: ref.idnum):
-        digest.update(b"%d " % ref.idnum + _serialize_object(reader.get_object(ref)))
-    return digest.hexdigest()
 
 
 @pytest.mark.parametrize(

@@ -13,18 +13,10 @@ from portal.letters.preflight.publication import apply_publication_choice
 from portal.letters.preflight.service import run_preflight
 from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.editions import project_record
-from portal.letters.record.schema import EditionKind, build_full_record
-from tests.letters.forgeries.genuine import make_supporters
-from tests.letters.record_examples import SALT, SIGNATORIES, make_letter_content
+from portal.letters.record.schema import EditionKind
+from tests.letters.record_examples import SIGNATORIES
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
-
-SUPPORTERS = make_supporters(4)
-"""Guilds 1 and 3 are public, 2 is named to the recipient only, and 4 is unnamed."""
-
-
-def build_record(members=SIGNATORIES, supporters=SUPPORTERS, **changes):
-    content = make_letter_content(len(members), has_schedule=False, exhibits=(), **changes)
-    return build_full_record(content, members, (), salt=SALT, supporters=supporters)
+from tests.support.letters.supporters import SUPPORTERS, build_record
 
 
 def read_pages(full):

@@ -4,25 +4,9 @@ import pytest
 from hypothesis import given
 
 from portal.document.plain_text import parse_source
-from portal.letters.pdf.letter import render_letter_pdf
 from tests.drafting.strategies import letter_texts
-from tests.lib.pdf.examples import make_sample_letter
 from tests.lib.pdf.poppler import extract_pdf_pages
-
-RECORD, SCHEDULE = make_sample_letter(languages=("en",))
-LONG_TABLE = "\n".join(
-    [
-        "# Fees\n\n### A skipped heading level\n\n***Both*** styles.\n\n- One\n    - [Two](https://a.example//ByteRange)\n",
-        "| Berth | Note |\n|---|---|",
-        *(f"| Berth {n} | Note {n}^[Source *{n}*.] |" for n in range(40)),
-        f"| Long | {'word ' * 950}end |\n|  |  |",
-    ]
-)
-
-
-def render(text):
-    sections = {"en": [section.as_json() for section in text.sections]}
-    return render_letter_pdf({**RECORD, "layout": 5, "sections": sections}, SCHEDULE)
+from tests.support.letters.long_table import LONG_TABLE, render
 
 
 @pytest.mark.integration

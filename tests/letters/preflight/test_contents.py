@@ -20,13 +20,13 @@ from portal.works.claims.service import mark_joint
 from portal.works.fields.work import WorkListing
 from portal.works.submissions.review import accept_submission
 from tests.identity.pages import small_app
-from tests.letters.issuance.test_countersign_and_issue import sign_and_issue
 from tests.letters.world import open_test_installation
-from tests.reports.test_stats import record_statements
 from tests.signoffs.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
-from tests.signoffs.signed_works.test_signed_works import OLD, list_claim_keys, run_as, submit
+from tests.support.letters.countersigning import sign_and_issue
 from tests.support.scenarios.comments import post_comment
 from tests.support.scenarios.voting_site import Site
+from tests.support.scenarios.works_lists import OLD, list_claim_keys, run_as, submit
+from tests.support.statements import record_statements
 
 pytestmark = pytest.mark.usefixtures("database")
 

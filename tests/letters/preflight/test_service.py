@@ -14,8 +14,9 @@ from portal.letters import supplements
 from portal.letters.models import Issue
 from portal.members.models import Association, Member
 from portal.signoffs.rounds.preflight import configure_preflight
-from tests.letters.pdf.test_form import make_png
 from tests.signoffs.scenario import DUE
+from tests.support.letters.images import make_png
+from tests.support.letters.mentions import mention
 
 TALL_ADDRESS = {"en": [f"Floor {n}" for n in range(90)], "ja": [f"{n}階" for n in range(90)]}
 
@@ -23,13 +24,6 @@ TALL_ADDRESS = {"en": [f"Floor {n}" for n in range(90)], "ja": [f"{n}階" for n 
 def count_issues(portal):
     return db.read(
         lambda session, _act: session.scalar(sa.select(sa.func.count(Issue.id))), portal.scenario.staff
-    )
-
-
-def mention(portal, name):
-    """Publish a revision whose English text ends with *name*."""
-    portal.scenario.publish(
-        change=lambda code, text: f"{text}\n\n{name if code == 'en' else '以上の通り'} agrees.\n"
     )
 
 

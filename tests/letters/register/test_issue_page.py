@@ -4,9 +4,9 @@ import pytest
 
 from portal.letters import service as letters
 from tests.application.small_app import client_of, submit
-from tests.letters.register import test_signers_after_issue
+from tests.support.letters.link_signers import issued
 
-issued = test_signers_after_issue.issued  # the fixture
+__all__ = ["issued"]
 
 
 @pytest.mark.variation

@@ -31,23 +31,16 @@ from tests.signoffs.requests.helpers import (
     start_code_session,
 )
 from tests.signoffs.scenario import CONSENTS, start_of_minute
+from tests.support.letters.link_signers import issued, list_recipients, sign_follow_up
 from tests.support.queued_mail import list_mail
-from tests.support.scenario_snapshots import run_or_restore
+
+__all__ = ["issued"]
 
 REASON = "The dispute was settled."
 
 
-@pytest.fixture
-def issued(app, make_scenario):
-    return run_or_restore(issue_letter, app, make_scenario(at=start_of_minute()))
-
-
 def find_panel(html):
     return lxml.html.fromstring(html).get_element_by_id("issued")
-
-
-def list_recipients(template):
-    return sorted(recipient for recipient, _ in list_mail(template))
 
 
 @pytest.mark.variation
@@ -64,17 +57,6 @@ def test_follow_up_knows_removed_name_and_choices_made_on_letter_and_supplement(
     last = [choices[member_id] for member_id in scenario.member_ids]
     assert [consents["naming"] for consents in last] == ["addressee", "public", "unnamed"]
     assert last[1]["listing"] == "withheld"
-
-
-def sign_follow_up(issued, naming, at=None, member=0):
-    scenario = issued.scenario
-    text = db.fetch(load_revision, scenario.round.revision_id).document
-    scenario.letter_id = db.run(
-        create_follow_up_letter, scenario.staff, letter_id=scenario.letter_id, text=text
-    ).id
-    scenario.publish("Follow-up", lambda _code, text: text)
-    open_vote(scenario)
-    scenario.sign(member, at=at, consents=CONSENTS | {"naming": naming})
 
 
 def test_removed_name_narrows_a_signature_on_a_pending_follow_up(issued):

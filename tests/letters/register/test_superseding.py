@@ -1,7 +1,5 @@
 """A later letter supersedes an earlier one, and verification points to the successor."""
 
-from datetime import timedelta
-
 import pytest
 
 from portal import db
@@ -10,24 +8,11 @@ from portal.core.errors import Conflict
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import brief_from_toml
 from portal.letters import service
-from portal.letters.issuance import service as issuance
 from portal.letters.verification import service as verification
 from tests.application.small_app import client_of, small_app, submit
 from tests.letters.world import open_test_installation
-from tests.signoffs.scenario import AT, EXAMPLE
-
-
-def issued(scenario, installation, days):
-    """Approve and issue the scenario's letter *days* after `AT`, and return the issue."""
-    scenario.open()
-    scenario.carry()
-    scenario.countersign()
-    act = scenario.at(scenario.staff, AT + timedelta(days=days))
-    issue = db.run(
-        issuance.reserve_issue, act, letter_id=scenario.letter_id, house=installation, accept_empty_annex=True
-    )
-    issuance.seal_issue(act, issue_id=issue.id, house=installation)
-    return db.read(service.get_issue, act, issue.id)
+from tests.signoffs.scenario import EXAMPLE
+from tests.support.letters.superseding import issued
 
 
 def two_letters(scenario, installation):

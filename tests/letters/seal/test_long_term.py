@@ -32,8 +32,8 @@ from portal.ops.monitoring import checks
 from tests.letters.authorities import FakeAuthorities
 from tests.letters.seal.pki import to_der
 from tests.letters.seal_examples import AT, make_example_projection, render_stub_pdf
-from tests.letters.verification import test_finished_pdf as finished
 from tests.letters.world import open_test_installation
+from tests.support.letters.finished_pdf import FIRST_PAGE, project, render
 
 
 @pytest.fixture(scope="module")
@@ -209,10 +209,10 @@ def test_a_letter_is_issued_only_while_its_seal_is_not_revoked(scenario, ca, tmp
 
 @pytest.mark.integration
 def test_archival_copy_of_a_finished_pdf_rewrites_no_uploaded_page(ca, timestamps, authority):
-    unsealed = finished.render(*finished.project())
+    unsealed = render(*project())
     letter = seal(unsealed, ca.load(), authority)
     assert SealedPdf(letter).differs_from(unsealed, 1) is None
     copy = create_archival_pdf(letter, authority=authority).data
     assert SealedPdf(copy).check_trailing_data(len(letter)) is None
     assert validate_offline(copy, ca.root, timestamps.root).bottom_line
-    assert copy.count(b"\n%d 0 obj" % finished.FIRST_PAGE) == 1
+    assert copy.count(b"\n%d 0 obj" % FIRST_PAGE) == 1

@@ -13,17 +13,9 @@ from portal.letters.seal.signer import seal_pdf
 from portal.letters.seal.timestamps import TimestampAuthority, TimestampError, call_with_failover
 from portal.notifications import delivery, mailer
 from tests.letters.authorities import INVALID, SLOW, FakeAuthorities
-from tests.letters.seal_examples import (
-    AT,
-    LOG,
-    get_test_sealer,
-    make_example_projection,
-    make_log_entry,
-    make_log_proof,
-    render_stub_pdf,
-)
+from tests.letters.seal_examples import AT, get_test_sealer, make_example_projection, render_stub_pdf
 from tests.letters.world import open_test_installation
-from tests.support.verification import verify_bytes
+from tests.support.letters.timestamps import verify
 
 UNREACHABLE_URL = "http://127.0.0.1:9/"
 
@@ -33,16 +25,6 @@ def authorities():
     with FakeAuthorities() as server:
         server.time = AT + timedelta(hours=1)
         yield server
-
-
-def verify(data, projection, schedule):
-    return verify_bytes(
-        data,
-        certificate_pem=get_test_sealer().pem(),
-        log_vkey=LOG.verifier.vkey,
-        proof_text=make_log_proof(make_log_entry(data, projection, schedule)),
-        render=render_stub_pdf,
-    )
 
 
 def test_authority_provides_the_timestamp(authorities):

@@ -16,7 +16,7 @@ from tests.correspondence.conftest import (
     CorrespondenceFixture,
     create_correspondence_fixture,
 )
-from tests.correspondence.test_views import publish
+from tests.support.correspondence.publication import publish
 
 REFERENCE = "ABC-2026-0001"
 CONFIDENTIAL_TEXTS = ("Prompt Pictures", "Your video model", "Signatories", "36", "髙橋", "Takahashi")

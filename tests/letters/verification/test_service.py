@@ -5,8 +5,8 @@ import sqlalchemy as sa
 
 from portal.letters.verification import service as verification
 from portal.letters.verification.verdict import Verdict, VerificationStatus
-from tests.letters.register.test_superseding import issued
 from tests.letters.world import open_test_installation
+from tests.support.letters.superseding import issued
 
 
 @pytest.mark.integration

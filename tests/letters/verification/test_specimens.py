@@ -22,7 +22,6 @@ from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification import service
 from portal.letters.verification.specimens import SPECIMENS as LETTERS
 from portal.letters.verification.verdict import StepName
-from portal.lib.pdf.pagination import TextBlock
 from portal.lib.pdf.text.font_files import load_font_catalogue
 from portal.signoffs.receipts.pdf import LAYOUTS
 from portal.signoffs.receipts.pdf_verification import SPECIMENS as RECEIPTS
@@ -35,8 +34,8 @@ from tests.letters.forgeries.genuine import (
 )
 from tests.letters.record_examples import SALT, SIGNATORIES, make_letter_content
 from tests.letters.seal_examples import AT, LOG, get_test_sealer
-from tests.letters.verification.test_verifier import register_of, verify
-from tests.support.verification import verify_bytes
+from tests.support.letters.rendering_changes import bypass_sandbox, change_rendering
+from tests.support.letters.verifier import register_of, verify
 from tests.upgrade.client import Browser
 
 LETTER_LAYOUTS = range(OLDEST_LAYOUT, LAYOUT + 1)
@@ -66,22 +65,6 @@ def issue_letter(layout):
     record = build_full_record(content, SIGNATORIES, (), salt=SALT)
     edition = make_sealed_edition(record, (), EditionKind.public)
     return edition, make_log_proofs([make_issue_entry({EditionKind.public: edition})])[0]
-
-
-def change_rendering(monkeypatch):
-    """Draw all text slightly higher, as a change in a library's metrics might."""
-    baseline = TextBlock._baseline
-    monkeypatch.setattr(TextBlock, "_baseline", lambda *args: baseline(*args) + 0.1)
-
-
-def bypass_sandbox(monkeypatch):
-    """Run the steps in this process, where the test's changes apply."""
-
-    def verify_file(path, *, certificate_pem, log_vkey, proof_text, register, **_limits):
-        evidence = {"certificate_pem": certificate_pem, "log_vkey": log_vkey, "proof_text": proof_text}
-        return verify_bytes(path.read_bytes(), register=register, **evidence)
-
-    monkeypatch.setattr(service, "verify_in_subprocess", verify_file)
 
 
 @pytest.mark.rendering

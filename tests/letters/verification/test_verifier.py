@@ -5,7 +5,6 @@ import json
 import random
 import subprocess
 import zlib
-from dataclasses import dataclass
 
 import pytest
 from pyhanko.pdf_utils import generic
@@ -37,24 +36,10 @@ from tests.letters.seal_examples import (
     make_sealed_letter,
     render_stub_pdf,
 )
+from tests.support.letters.verifier import register_of, verify, verify_in_sandbox
 from tests.support.tiers import sample_size
-from tests.support.verification import verify_bytes
 
 S = StepName
-STUB_RENDERER = "tests.letters.seal_examples:render_stub_pdf"
-
-
-def verify(
-    data, proof=None, *, certificate=None, vkey=LOG.verifier.vkey, render=render_stub_pdf, register=None
-):
-    return verify_bytes(
-        data,
-        certificate_pem=get_test_sealer().pem() if certificate is None else certificate,
-        log_vkey=vkey,
-        proof_text=make_sealed_letter()[3] if proof is None else proof,
-        render=render,
-        register=register,
-    )
 
 
 def outcomes(verdict):
@@ -514,21 +499,6 @@ def test_letter_with_the_real_layout_verifies_in_process_and_in_the_sandbox(tmp_
 # --- the register ---------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True)
-class Registered:
-    reference: str
-    edition: str
-    state: str
-    end_reason: str | None
-    projection: dict
-
-
-def register_of(data, projection, state="published", reason=None):
-    """Return a register lookup that contains only the file *data*."""
-    entry = Registered(projection["reference"], projection["edition"], state, reason, projection)
-    return lambda digest: entry if digest == digest_bytes(data) else None
-
-
 @pytest.mark.parametrize(
     ("state", "finding"),
     [
@@ -567,17 +537,6 @@ def test_verdict_identifies_a_rehearsal_letter():
 
 
 # --- in the sandbox -------------------------------------------------------------------------------
-
-
-def verify_in_sandbox(path, proof, **more):
-    return verify_in_subprocess(
-        path,
-        certificate_pem=get_test_sealer().pem(),
-        log_vkey=LOG.verifier.vkey,
-        proof_text=proof,
-        render=STUB_RENDERER,
-        **more,
-    )
 
 
 @pytest.mark.integration

@@ -11,20 +11,9 @@ from PIL import Image
 from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.images import UnusableImageError, read_png
 from portal.lib.pdf.metadata import PdfMetadata
+from tests.support.pdf.images import png
 
 METADATA = PdfMetadata("A picture", "Somebody", "en", datetime(2026, 11, 26, tzinfo=UTC))
-
-
-def png(width: int, height: int, *, mode: str = "P", first: int = 0, **options) -> bytes:
-    """Return a PNG with a test pattern."""
-    image = Image.new("RGB", (width, height))
-    for x in range(width):
-        for y in range(height):
-            image.putpixel((x, y), ((x * 7 + first) % 256, (y * 11) % 256, (x * y) % 256))
-    small = image.quantize(16, dither=Image.Dither.NONE) if mode == "P" else image.convert(mode)
-    out = io.BytesIO()
-    small.save(out, "PNG", optimize=True, **options)
-    return out.getvalue()
 
 
 def render_pdf(data: bytes) -> bytes:

@@ -2,45 +2,20 @@
 
 import hashlib
 import io
-import json
 import re
 import struct
 import subprocess
 import sys
-from datetime import UTC, datetime
 
 import pytest
 from lxml import etree
 from pyhanko.pdf_utils.reader import PdfFileReader
 
 from portal.config.settings import ROOT
-from portal.lib.pdf.canvas import PdfCanvas, get_serif_family
+from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.icc import build_srgb_profile
-from portal.lib.pdf.metadata import PdfAttachment, PdfMetadata
 from tests.lib.pdf.poppler import check_with_qpdf
-
-METADATA = PdfMetadata("題名 & <Title>", "Fictional & Co.", "ja", datetime(2026, 11, 21, tzinfo=UTC), "主題")
-DATA = json.dumps({"a": 1}).encode()
-
-
-def resolve_array(array):
-    """Return the array's values with references resolved."""
-    return [array[index] for index in range(len(array))]
-
-
-def document():
-    canvas = PdfCanvas(METADATA)
-    for page in (1, 2):
-        heading = canvas.tags.root.add("H1")
-        canvas.bookmark(f"第{page}章", 800)
-        with canvas.marked(heading):
-            canvas.draw_text(72, 750, f"第{page}章 Chapter", 14, style=get_serif_family("ja"))
-        with canvas.marked(canvas.tags.root.add("Figure", alternative="図の説明")):
-            canvas.put("72 600 20 20 re f")
-        canvas.next_page()
-    canvas.attach(PdfAttachment("record.public.json", "application/json", "Data", "Record", DATA))
-    canvas.attach(PdfAttachment("a.csv", "text/csv", "Data", "一覧", b"a,b\r\n"))
-    return canvas.finish()
+from tests.support.pdf.metadata import DATA, METADATA, document, resolve_array
 
 
 @pytest.mark.integration
@@ -99,7 +74,7 @@ def test_pdf_outline_lists_bookmarks_in_order():
 
 @pytest.mark.integration
 def test_pdf_is_identical_across_time_zones_clocks_and_hash_seeds():
-    code = "import sys, hashlib; from tests.lib.pdf.test_metadata import document; print(hashlib.sha256(document()).hexdigest())"
+    code = "import sys, hashlib; from tests.support.pdf.metadata import document; print(hashlib.sha256(document()).hexdigest())"
     root = ROOT
     digests = {
         subprocess.run(

@@ -1,7 +1,5 @@
 """Pagination places every slice once, in order and within the frame, without widows or orphans."""
 
-from dataclasses import dataclass, field
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -11,41 +9,12 @@ from portal.lib.pdf.pagination import (
     BlockTooTallError,
     DrawingBlock,
     PageBreak,
-    PageFrame,
     TextBlock,
     count_stretchable_glyphs,
     paginate_blocks,
 )
 from portal.lib.pdf.text.font_fallback import total_width
-
-FRAME = PageFrame(left=70, right=520, bottom=100, top=700, first_top=650)
-
-
-@dataclass
-class Lines:
-    """A stub `FlowBlock` with *count* slices of equal height."""
-
-    count: int
-    height: float = 10.0
-    before: float = 0.0
-    after: float = 0.0
-    keep: bool = False
-    least_: tuple[int, int] = (2, 2)
-    seen: list = field(default_factory=list)
-
-    def measure(self, width):
-        return [self.height] * self.count
-
-    def least(self):
-        first, last = self.least_
-        return min(first, self.count), min(last, self.count)
-
-    def again(self, start):
-        return 0.0
-
-    def foot(self, end):
-        return end
-
+from tests.support.pdf.pagination import FRAME, Lines
 
 BLOCKS = st.lists(
     st.builds(

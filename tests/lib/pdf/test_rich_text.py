@@ -13,7 +13,7 @@ from portal.lib.pdf.pagination import PageFrame, TextBlock, draw_pages, paginate
 from portal.lib.pdf.rich_text import RichTextBlock, TextSpan, get_emphasis_family, to_superscript
 from portal.lib.pdf.text.line_breaks import NO_LINE_END, NO_LINE_START
 from tests.lib.pdf.poppler import check_with_qpdf, extract_pdf_pages, extract_pdf_text, strip_whitespace
-from tests.lib.pdf.test_metadata import METADATA, resolve_array
+from tests.support.pdf.metadata import METADATA, resolve_array
 
 FRAME = PageFrame(left=70, right=520, bottom=100, top=700, first_top=650)
 JAPANESE = st.text(st.sampled_from("あいうえお漢字仮名交文ーっ々、。「」（）"), min_size=1, max_size=150)

@@ -42,10 +42,10 @@ from tests.members.conftest import (
     make_person,
     read_invitation_tokens,
 )
-from tests.members.views.test_registry import app, staff
+from tests.support.members.registry import app, staff
 from tests.support.scenarios.invitations import accept, anonymous, invite, read_invitation
 from tests.support.sessions import restore_step_up
-from tests.web.components.test_tables import count_statements
+from tests.support.statements import count_statements
 
 __all__ = ["app", "staff"]
 SYSTEM = system_actor(AT)

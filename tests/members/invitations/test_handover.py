@@ -9,7 +9,6 @@ from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.permissions import Role
 from portal.identity.sessions import load_session
-from portal.members.invitations import handover
 from portal.members.invitations.answers import accept_invitation
 from portal.members.invitations.handover import get_pending_successor
 from portal.members.invitations.service import list_invitations
@@ -26,7 +25,8 @@ from tests.members.conftest import (
     make_person,
     make_verified_claim,
 )
-from tests.members.seats.test_authority_claims import World, _newest_token, actor_for
+from tests.support.members.authority_claims import World, actor_for, newest_token
+from tests.support.members.handover import hand_over
 from tests.support.sessions import start_test_session
 
 
@@ -36,13 +36,9 @@ def world(database, inbox):
     return World()
 
 
-def hand_over(act, seat, email="next@mizuki.example", name="次 の人"):
-    return db.run(handover.hand_over, act, seat_id=seat.id, email=email, name=name)
-
-
 def accept(name="次 の人"):
     anonymous = replace(make_actor(at=AT), person_id=None)
-    accepted = db.run(accept_invitation, anonymous, token=_newest_token(), name=name, password=PASSWORD)
+    accepted = db.run(accept_invitation, anonymous, token=newest_token(), name=name, password=PASSWORD)
     return db.read(lambda s, _a: load_seat(s, accepted.seat_id), system_actor(AT))
 
 

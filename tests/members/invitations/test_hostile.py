@@ -32,8 +32,8 @@ from portal.notifications.models import Message
 from tests.conftest import make_actor
 from tests.identity.pages import Browser
 from tests.members.conftest import AT, PASSWORD, give_seat, make_member, make_person, read_invitation_tokens
-from tests.members.views.test_registry import NOW, app
-from tests.members.views.test_registry import staff as staff_client
+from tests.support.members.registry import NOW, app
+from tests.support.members.registry import staff as staff_client
 from tests.support.scenarios.invitations import accept, anonymous, invite, mizuki, read_invitation, staff
 
 __all__ = ["app", "mizuki", "staff_client"]

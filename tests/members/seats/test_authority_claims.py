@@ -58,37 +58,11 @@ from tests.members.conftest import (
     submit_claim,
     verify_claim,
 )
-from tests.members.test_authority_rules import HTML, SVG, png
+from tests.support.members.authority_claims import World, actor_for, newest_token
+from tests.support.members.authority_files import HTML, SVG, png
 from tests.support.sessions import start_test_session
 
 LATER = AT + timedelta(days=1)
-
-
-def actor_for(person, *roles, member=None, at=AT):
-    return make_actor(
-        *roles, person_id=person.id, person_name=person.name, member_id=member and member.id, at=at
-    )
-
-
-class World:
-    """A member with a manager and a clerk, and two staff users who can verify claims."""
-
-    def __init__(self):
-        self.member = make_member()
-        self.boss = make_person("boss@mizuki.example", "社長 一郎")
-        self.clerk = make_person("clerk@mizuki.example", "水城 彩")
-        self.boss_seat = give_seat(self.boss, self.member, Role.manager)
-        self.seat = give_seat(self.clerk, self.member, Role.viewer)
-        self.manager = actor_for(self.boss, Role.manager, member=self.member)
-        self.first = make_person("first@alliance.example", "雲野 さくら")
-        self.second = make_person("second@alliance.example", "空木 誠")
-        give_seat(self.first, None, Role.case_manager, Role.administrator)
-        give_seat(self.second, None, Role.case_manager)
-        self.staff = actor_for(self.first, Role.case_manager, Role.administrator)
-        self.colleague = actor_for(self.second, Role.case_manager)
-
-    def load_seat(self, seat=None, at=AT):
-        return db.read(lambda s, _a: seats.load_seat(s, (seat or self.seat).id), system_actor(at))
 
 
 @pytest.fixture
@@ -266,7 +240,7 @@ def test_claim_for_invitee_with_claimants_name_cannot_be_verified(world):
         member_id=world.member.id,
         authority="Director",
     )
-    token = _newest_token()
+    token = newest_token()
     anonymous = replace(make_actor(at=AT), person_id=None)
     accepted = db.run(accept_invitation, anonymous, token=token, name="社長 一郎", password=PASSWORD)
     seat = db.read(lambda s, _a: seats.load_seat(s, accepted.seat_id), system_actor(AT))
@@ -274,13 +248,6 @@ def test_claim_for_invitee_with_claimants_name_cannot_be_verified(world):
     (claim,) = db.read(list_pending_claims, world.staff)
     with pytest.raises(Forbidden):  # The claimant has the same name as the signatory.
         verify_claim(world.staff, claim)
-
-
-def _newest_token():
-    from portal.notifications import mailer
-    from tests.members.conftest import read_invitation_tokens
-
-    return read_invitation_tokens(mailer.get_mailer().backend.folder)[-1]
 
 
 @pytest.mark.variation

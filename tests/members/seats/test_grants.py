@@ -36,7 +36,7 @@ from tests.conftest import make_actor
 from tests.identity.mfa.authenticator import SoftwareAuthenticator
 from tests.identity.pages import Browser
 from tests.members.conftest import AT, PASSWORD, give_seat, make_member, make_person, read_invitation_tokens
-from tests.members.views.test_registry import app
+from tests.support.members.registry import app
 from tests.support.scenarios.invitations import MEMBER_ROLES, anonymous, invite, mizuki
 from tests.support.sessions import (
     client_for,

@@ -13,8 +13,13 @@ from portal.members.seats.authority import get_claim
 from portal.members.seats.service import add_seat, list_active_seats, list_seats
 from tests.identity.pages import Browser, PageValidator
 from tests.members.conftest import PASSWORD, PDF, give_seat, make_member, make_person, read_invitation_tokens
-from tests.members.test_authority_rules import HTML
-from tests.members.views.test_registry import NOW, app, sign_in_member_user, staff  # noqa: F401 - fixtures
+from tests.support.members.authority_files import HTML
+from tests.support.members.registry import (
+    NOW,
+    app,  # noqa: F401 - fixtures
+    sign_in_member_user,
+    staff,  # noqa: F401 - fixtures
+)
 from tests.support.sessions import restore_step_up
 
 

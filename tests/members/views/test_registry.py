@@ -3,7 +3,6 @@
 import html
 import io
 import re
-from datetime import UTC, datetime
 
 import lxml.html
 import pytest
@@ -11,59 +10,23 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.identity.people.service import create_person
 from portal.members.invitations.service import list_invitations
 from portal.members.registry.saved_columns import get_saved_columns
-from portal.members.registry.service import get_association, list_members, set_association
-from portal.members.seats.service import add_seat, list_seats, load_seat
-from tests.identity.pages import Browser, PageValidator, small_app
-from tests.members.conftest import ASSOCIATION, PASSWORD, make_member, read_invitation_tokens
+from portal.members.registry.service import get_association, list_members
+from portal.members.seats.service import list_seats, load_seat
+from tests.identity.pages import Browser, PageValidator
+from tests.members.conftest import PASSWORD, make_member, read_invitation_tokens
+from tests.support.members.registry import NOW, app, sign_in_member_user, staff
 from tests.support.sessions import restore_step_up
 
-NOW = datetime.now(UTC)
+__all__ = ["app", "staff"]
+
 CSV = "slug,name_en,name_ja,name_kana,category,country,contact_email,works\nkumo,Kumo Toys Inc.,くも玩具株式会社,クモガング,toys,JP,legal@kumo.example,3\n"
-
-
-@pytest.fixture
-def app(database, tmp_path):
-    act = system_actor(NOW)
-    app = small_app(tmp_path)
-    db.run(set_association, act, **ASSOCIATION)
-    for email, roles in (
-        ("sakura@alliance.example", [Role.administrator, Role.case_manager]),
-        ("iris@alliance.example", [Role.auditor, Role.officer]),
-    ):
-        person = db.run(create_person, act, email=email, name="雲野 さくら", language="en", password=PASSWORD)
-        db.run(
-            add_seat,
-            act,
-            person_id=person.id,
-            member_id=None,
-            roles=roles,
-            title={"en": "Secretary General"},
-        )
-    return app
-
-
-@pytest.fixture
-def staff(app):
-    browser = Browser(app)
-    browser.sign_in("sakura@alliance.example", PASSWORD)
-    return browser
 
 
 @pytest.fixture
 def anonymous(app):
     return Browser(app)
-
-
-def sign_in_member_user(app, member, *roles, email="aya@mizuki.example"):
-    act = system_actor(NOW)
-    person = db.run(create_person, act, email=email, name="水城 彩", language="ja", password=PASSWORD)
-    db.run(add_seat, act, person_id=person.id, member_id=member.id, roles=roles, authority="Director")
-    browser = Browser(app)
-    browser.sign_in(email, PASSWORD)
-    return browser
 
 
 def member_fields(**changes):

@@ -21,9 +21,9 @@ from portal.ops.system.records import Operation, get_records
 from tests.application.small_app import client_of, submit
 from tests.identity.pages import Browser, small_app
 from tests.members.conftest import ASSOCIATION, PASSWORD
-from tests.members.setup.test_settings import add_staff
 from tests.ops.backup.conftest import carry_and_issue, stamp_head_revision
 from tests.support.sessions import restore_step_up
+from tests.support.staff import add_staff
 
 SYSTEM = system_actor(datetime.now(UTC))
 PATH = "/settings/backup"

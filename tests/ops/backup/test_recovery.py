@@ -19,9 +19,7 @@ from portal.api.webhooks import service as webhooks
 from portal.audit import integrity, keys, log, recovery
 from portal.audit.commitment import KEY_CHANGED
 from portal.campaigns.participation import answer_invitation
-from portal.core.actor import system_actor
 from portal.core.errors import Conflict, PortalError, ValidationError
-from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.identity.mfa import service as mfa
 from portal.identity.mfa import totp
@@ -44,21 +42,21 @@ from portal.signoffs.receipts.verification import verify_logged
 from portal.signoffs.requests import links
 from portal.signoffs.rounds import closing
 from tests.application.small_app import client_of, submit
-from tests.conftest import _postgres
 from tests.letters.authorities import FakeAuthorities
-from tests.letters.verification.test_specimens import bypass_sandbox, change_rendering
-from tests.letters.world import _build_settings
 from tests.ops.backup.conftest import carry_and_issue, stamp_head_revision
 from tests.ops.settings import fakes
-from tests.ops.settings.test_issuance import install_seal
 from tests.signoffs.requests import helpers as requests
 from tests.signoffs.scenario import create_test_campaign
+from tests.support.letters.rendering_changes import bypass_sandbox, change_rendering
+from tests.support.ops.recovery import PASSPHRASE, back_up, create_empty_installation, recover, system
+from tests.support.ops.seals import install_seal
 from tests.support.scenarios.invitations import invite
 from tests.support.scenarios.mail_queue import enqueue_mail
 from tests.support.sessions import bypass_step_up
 from tests.support.verification import verify_bytes
 
-PASSPHRASE = "three words and some more"
+__all__ = ["create_empty_installation"]
+
 BASE_URL = "https://portal.association.example"
 sqlite_only = pytest.mark.parametrize("database", ["sqlite"], indirect=True)
 
@@ -77,11 +75,6 @@ class IssuedLetter:
         return verify_bytes(
             self.pdf, certificate_pem=self.certificate, log_vkey=self.vkey, proof_text=self.proof
         ).genuine
-
-
-def system(**later):
-    """Return the system actor at now plus *later*."""
-    return system_actor(datetime.now(UTC) + timedelta(**later))
 
 
 def query(sql: str) -> list:
@@ -110,18 +103,6 @@ def open_next_vote(scenario) -> None:
     scenario.open(deadline=scenario.staff.at + timedelta(days=2))
 
 
-def back_up(database, installation: Installation, path: Path) -> Path:
-    stamp_head_revision(database)
-    create.create_backup(path, system(), house=installation, passphrase=PASSPHRASE)
-    return path
-
-
-def recover(path: Path, installation: Installation, act=None, **arguments):
-    return backup_recovery.recover_from_backup(
-        path, act or system(), house=installation, passphrase=PASSPHRASE, **arguments
-    )
-
-
 def assert_log_is_intact(installation: Installation) -> None:
     db.run(log.sign_checkpoint, system(), key=installation.log_key)
     assert (
@@ -146,28 +127,6 @@ def sign_in(installation: Installation, act):
     db.get_database().dispose()
     local = replace(installation, settings=replace(installation.settings, base_url="http://localhost"))
     return client_of(open_client(local).application, act)
-
-
-@pytest.fixture
-def create_empty_installation(request, tmp_path):
-    """Yield a factory for empty installations. They start from the template, which saves the migrations."""
-    databases: list[db.Database] = []
-
-    def make(kind: str) -> Installation:
-        folder = tmp_path / new_id()
-        folder.mkdir()
-        if kind == "sqlite":
-            path = shutil.copyfile(request.getfixturevalue("sqlite_template"), folder / "rensho.db")
-            databases.append(db.Database(f"sqlite:///{path}"))
-        else:
-            databases.append(_postgres(request))
-        db.set_database(databases[-1])
-        stamp_head_revision(databases[-1])
-        return open_installation(_build_settings(folder))
-
-    yield make
-    for database in databases:
-        database.dispose()
 
 
 @pytest.fixture

@@ -12,9 +12,9 @@ from portal.api.webhooks import service as webhooks
 from portal.audit import log
 from portal.core.actor import system_actor
 from portal.jobs.models import Job
-from tests.ops.backup.test_recovery import (  # noqa: F401 - a fixture
+from tests.support.ops.recovery import (
     back_up,
-    create_empty_installation,
+    create_empty_installation,  # noqa: F401 - a fixture
     recover,
 )
 

@@ -1,12 +1,9 @@
 """Issuing and verifying letters while the stored seal changes."""
 
-from datetime import UTC, datetime
-
 import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import system_actor
 from portal.core.errors import NotFound
 from portal.jobs.registry import JobRegistry, Lane
 from portal.letters.issuance import service as issuance
@@ -23,13 +20,12 @@ from portal.ops.settings.service import use_stored_settings
 from portal.ops.settings.store import Section
 from tests.letters.world import open_test_installation
 from tests.members.conftest import PASSWORD
-from tests.ops.settings.fakes import PASSPHRASE, make_certificate_file
 from tests.signoffs import conftest
+from tests.support.ops.seals import SYSTEM, install_seal
 
 pytestmark = pytest.mark.variation
 
 scenario, make_scenario = conftest.scenario, conftest.make_scenario  # the fixtures
-SYSTEM = system_actor(datetime.now(UTC))
 
 
 @pytest.fixture
@@ -51,12 +47,6 @@ def issue_id(scenario, installation) -> str:
         house=installation,
         accept_empty_annex=True,
     ).id
-
-
-def install_seal(installation, name: str):
-    checked = seals.check_upload(make_certificate_file(name), PASSPHRASE, installation.settings, SYSTEM.at)
-    db.run(changes.save_seal, SYSTEM, settings=installation.settings, seal=checked)
-    return checked.sealer
 
 
 @pytest.mark.integration

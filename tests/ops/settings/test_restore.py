@@ -9,11 +9,11 @@ from portal.letters.installation import open_installation
 from portal.ops.backup import create
 from portal.ops.settings import changes, seals, store
 from portal.ops.settings.service import get_effective_installation
-from tests.ops.backup import test_recovery
-from tests.ops.backup.test_recovery import system
 from tests.ops.settings.fakes import PASSPHRASE, make_certificate_file
+from tests.support.ops.recovery import PASSPHRASE as BACKUP_PASSPHRASE
+from tests.support.ops.recovery import create_empty_installation, recover, system
 
-create_empty_installation = test_recovery.create_empty_installation  # the fixture
+__all__ = ["create_empty_installation"]
 
 
 @pytest.mark.integration
@@ -29,13 +29,13 @@ def test_stored_settings_survive_a_restore(create_empty_installation, tmp_path):
         system(),
     )
     path = tmp_path / "backup.rensho"
-    create.create_backup(path, system(), house=source, passphrase=test_recovery.PASSPHRASE)
+    create.create_backup(path, system(), house=source, passphrase=BACKUP_PASSPHRASE)
 
     target = create_empty_installation("sqlite")
     target = replace(target, settings=replace(target.settings, secret_key="t" * 40))
     secret_file = target.settings.keys_dir / "secret"
     secret_file.write_text(target.settings.secret_key)
-    test_recovery.recover(path, target)
+    recover(path, target)
     restored = get_effective_installation(
         open_installation(replace(target.settings, secret_key=secret_file.read_text()))
     )

@@ -12,8 +12,6 @@ from portal import db
 from portal.audit import log
 from portal.cli.keys import renew
 from portal.config.environment import from_environment
-from portal.core.actor import system_actor
-from portal.core.permissions import Role
 from portal.jobs.models import Job
 from portal.members.registry.service import set_association
 from portal.notifications import delivery, mailer, outbox
@@ -21,54 +19,30 @@ from portal.notifications.queue_status import get_queue_status
 from portal.ops.settings import store, views
 from portal.ops.settings.models import StoredSetting
 from portal.ops.settings.store import Section
-from tests.identity.pages import Browser, small_app
+from tests.identity.pages import Browser
 from tests.letters.authorities import FakeAuthorities
 from tests.members.conftest import ASSOCIATION, PASSWORD
-from tests.members.setup.test_settings import add_staff
 from tests.ops.settings.fakes import PASSPHRASE, make_certificate_file, running_mail_server
+from tests.support.ops.settings_pages import (
+    ACCOUNT,
+    ADMIN,
+    MAIL,
+    SECRET,
+    SYSTEM,
+    browser,
+    get_current,
+    open_portal,
+)
 from tests.support.servers import free_port
 from tests.support.sessions import restore_step_up
 
-SYSTEM = system_actor(datetime.now(UTC))
-ADMIN = "hana@alliance.example"
-SECRET = "hunter2-secret"
-MAIL = {
-    "host": "127.0.0.1",
-    "port": str(free_port()),  # Saving tests the server.
-    "encryption": "smtp",
-    "sender": "Office <office@alliance.example>",
-}
-ACCOUNT = {**MAIL, "user": "office@alliance.example", "smtp_password": SECRET}
-
-
-@pytest.fixture
-def open_portal(sqlite_database, tmp_path):
-    db.run(set_association, SYSTEM, **ASSOCIATION, language="en", settings={"assurance": "standard"})
-    add_staff(ADMIN, Role.administrator, Role.case_manager, password=PASSWORD)
-
-    def open_with(**changes) -> Browser:
-        browser = Browser(small_app(tmp_path, **changes))
-        browser.sign_in(ADMIN, PASSWORD)
-        browser.post("/language", page="/settings", language="en")
-        return browser
-
-    return open_with
-
-
-@pytest.fixture
-def browser(open_portal) -> Browser:
-    return open_portal()
+__all__ = ["browser", "open_portal"]
 
 
 @pytest.fixture
 def smtp():
     with running_mail_server() as server:
         yield server
-
-
-def get_current(browser: Browser):
-    """Return the installation with its stored settings applied."""
-    return browser.client.application.extensions["rensho-house"].current()
 
 
 def list_rows() -> list:

@@ -27,9 +27,9 @@ from portal.signoffs.rounds.frame import digest_frame
 from portal.signoffs.tally import current_signoffs
 from tests.letters.world import open_test_installation
 from tests.signoffs.scenario import AT, DUE, LATER
-from tests.signoffs.test_emails import MAIL
 from tests.support.scenarios.voting_site import SIGN, open_vote, site  # noqa: F401 - the fixture
 from tests.support.sessions import restore_step_up
+from tests.support.signoffs.email_samples import MAIL
 
 OTHER_ADDRESSEE = "Somebody Else Entirely, Inc."
 

@@ -5,44 +5,20 @@ from dataclasses import replace
 import pytest
 
 from portal import db
-from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.members.registry.service import get_association, set_association
-from portal.members.seats.service import add_seat
 from portal.signoffs.answers.preparation import get_latest_prepared_answer, prepare_answer
 from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.tally import current_signoffs
-from tests.conftest import make_actor
-from tests.members.conftest import make_person
-from tests.signoffs.scenario import AT, CONSENTS
+from tests.signoffs.scenario import CONSENTS
+from tests.support.signoffs.preparation import add_colleague, set_two_person_rule
 
 
 @pytest.fixture
 def voting(scenario):
     scenario.open()
     return scenario
-
-
-def set_two_person_rule(scenario, enabled=True):
-    association = db.read(lambda s, _a: get_association(s), scenario.staff)
-    db.run(
-        set_association,
-        system_actor(AT),
-        names=association.names,
-        code=association.code,
-        address=association.address,
-        contact=association.contact,
-        choices={"two_people": enabled},
-    )
-
-
-def add_colleague(scenario, *roles, member=0, name="Clerk"):
-    person = make_person(f"{new_id()}@example.example", name)
-    member_id = scenario.member_ids[member]
-    db.run(add_seat, system_actor(AT), person_id=person.id, member_id=member_id, roles=roles)
-    return make_actor(*roles, person_id=person.id, person_name=name, member_id=member_id, at=AT)
 
 
 def prepare(scenario, act, decision="approve", **more):

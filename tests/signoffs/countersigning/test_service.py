@@ -9,7 +9,6 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Forbidden
 from portal.core.permissions import Role
-from portal.members.registry.service import find_association, set_association
 from portal.members.seats.service import grant_roles, list_person_seats
 from portal.signoffs.answers.reservations import answer_reservation
 from portal.signoffs.countersigning.service import preview_countersignature
@@ -20,24 +19,9 @@ from tests.signoffs.scenario import DUE, LATER, STAFF
 from tests.support.scenarios import corrections, offline_answers
 from tests.support.scenarios.offline_answers import LATER as RECORDED_AT
 from tests.support.scenarios.offline_answers import MemoryFileStore, record_answer
+from tests.support.signoffs.separation import enable_separation_of_duties
 
 pytestmark = pytest.mark.both_databases
-
-
-def enable_separation_of_duties(scenario):
-    def change(session, act):
-        association = find_association(session, act)
-        set_association(
-            session,
-            act,
-            names=association.names,
-            code=association.code,
-            address=association.address,
-            contact=association.contact,
-            choices={"officers_apart": True},
-        )
-
-    db.run(change, scenario.staff)
 
 
 def add_case_manager_role(officer):

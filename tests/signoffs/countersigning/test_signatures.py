@@ -17,8 +17,8 @@ from portal.ops.backup.file_refs import list_required_digests
 from portal.privacy.data_export import export_personal_data
 from portal.signoffs.countersigning import signatures
 from portal.signoffs.models import Countersignature
-from tests.letters.issuance.test_countersign_and_issue import sign_and_issue
 from tests.letters.world import open_test_installation
+from tests.support.letters.countersigning import sign_and_issue
 
 
 @pytest.fixture

@@ -9,7 +9,6 @@ from flask import Flask
 
 from portal import cli, db
 from portal.audit import log
-from portal.audit.keys import load_or_make_signer
 from portal.core.actor import system_actor
 from portal.letters.verification.pdf_reader import SealedPdf
 from portal.lib.pdf.text.typesetter import Typesetter, use_typesetter
@@ -20,16 +19,14 @@ from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from portal.signoffs.receipts.verification import verify_logged
 from portal.signoffs.tally import current_signoffs
 from tests.lib.pdf.poppler import check_with_qpdf, extract_pdf_pages, strip_whitespace
+from tests.support.signoffs.receipt_key import key
 from tests.support.tiers import SOAK
+
+__all__ = ["key"]
 
 RESERVED = {"section_id": "law", "text": "Softer, 「穏やかに」 please 𠮷😀𠀀 ሜጋ క్ష."}
 
 FOOTER_PATTERN = r"ReceiptPage\d+of\d+|回答控え\d+／\d+ページ"
-
-
-@pytest.fixture
-def key(tmp_path):
-    return load_or_make_signer(tmp_path / "keys" / "log.key", "log.association.example")
 
 
 @pytest.fixture

@@ -49,11 +49,7 @@ from tests.support.dismissal import dismiss_requests
 from tests.support.scenarios.corrections import add_second_staff_user, amend
 from tests.support.scenarios.link_signer import actor_at, get_signer_actor
 from tests.support.sessions import ensure_authenticator, start_test_session
-
-
-def sign(vote, act, **changes):
-    db.run(declare_authority, act, round_id=vote.round.id, title="General Counsel")
-    return db.run(submit_signoff, act, **answer(vote, **changes))
+from tests.support.signoffs.request_signers import sign
 
 
 def asks_to_sign_in(response):

@@ -11,8 +11,9 @@ from portal.signoffs.forms.links import LinkForm
 from portal.web.form_recovery import capture_form
 from tests.application.small_app import submit
 from tests.signoffs.requests.helpers import EMAIL, client_with, send_request, start_code_session
-from tests.signoffs.requests.test_access import get_signer_actor, sign
+from tests.support.scenarios.link_signer import get_signer_actor
 from tests.support.sessions import client_for
+from tests.support.signoffs.request_signers import sign
 
 DELAYED = "Email is delayed at the moment."
 

@@ -3,7 +3,6 @@
 from dataclasses import replace
 
 import pytest
-import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import Factor, FactorKind
@@ -18,7 +17,6 @@ from portal.signoffs.requests.models import SignatureRequest
 from tests.application.rows import insert
 from tests.signoffs.requests.helpers import (
     EMAIL,
-    anonymous_actor,
     configure,
     create_account,
     manage,
@@ -29,30 +27,11 @@ from tests.signoffs.requests.helpers import (
 from tests.support.dismissal import dismiss_requests
 from tests.support.scenarios.link_signer import read_secrets
 from tests.support.sessions import ensure_authenticator
-
-
-def visitor(network=0, **later):
-    return replace(anonymous_actor(**later), address=f"192.0.2.{network}")
-
-
-def ask(email=EMAIL, act=None, browser_token=""):
-    """Request a code, and return the arguments of `sign_in`. The code is None if none was ever emailed."""
-    browser_token = db.run(mailbox.send_code, act or visitor(), email=email, browser_token=browser_token)
-    sent = read_secrets("signoffs/code", email.lower())
-    return {"email": email, "browser_token": browser_token, "code": sent[-1]["code"] if sent else None}
-
-
-def sign_in(email=EMAIL, **later):
-    return mailbox.sign_in(visitor(**later), **ask(email, visitor(**later)))
+from tests.support.signoffs.mailbox import ask, sign_in, update, visitor
 
 
 def list_companies(grant):
     return [role.member_id for role in db.read(mailbox.list_roles, visitor(), token=grant.token)]
-
-
-def update(model, *where, **values):
-    statement = sa.update(model).where(*where).values(**values)
-    db.run(lambda session, _act: session.execute(statement).close(), visitor())
 
 
 def test_code_has_ten_digits_and_works_for_ten_minutes_for_its_browser_and_address(vote):

@@ -15,30 +15,10 @@ from portal.core.permissions import Role
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import DeadlineChange, Visibility
 from portal.signoffs.rounds import closing, extension
-from tests.signoffs.scenario import AT, DEADLINE, DUE
-from tests.signoffs.scenario import LATER as DUE_LATER
+from tests.signoffs.scenario import AT, DEADLINE
 from tests.support.scenarios.races import _postgres_database, run_concurrently
+from tests.support.signoffs.round_changes import LATER, extend, publish_new_revision
 from tests.support.tiers import PATIENCE
-
-LATER = DEADLINE + timedelta(days=7)
-
-
-def extend(scenario, deadline=LATER, *, at=AT, reason="Two boards meet next week.", shown=None, **options):
-    act = replace(scenario.staff, at=at)
-    return db.run(
-        extension.extend_round,
-        act,
-        round_id=scenario.round.id,
-        deadline=deadline,
-        reason=reason,
-        shown=shown or scenario.now().deadline,
-        **options,
-    )
-
-
-def publish_new_revision(scenario):
-    """Publish a new revision, which supersedes the open vote."""
-    scenario.publish(change=lambda _code, text: text.replace(DUE, DUE_LATER))
 
 
 def list_extensions(scenario):

@@ -19,10 +19,10 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.shortfall import ApprovalShortfall
 from portal.signoffs.rounds.queries import list_letter_rounds
 from portal.signoffs.rounds.what_if import simulate_approvals
-from tests.signoffs.countersigning.test_service import enable_separation_of_duties
 from tests.signoffs.rounds.review_form import read_review_form
 from tests.signoffs.scenario import AT, make_submission
 from tests.support.scenarios.voting_site import check_before_sending, open_vote, site  # noqa: F401 - a fixture
+from tests.support.signoffs.separation import enable_separation_of_duties
 
 # --- Checks ---
 

@@ -11,8 +11,8 @@ from portal.works.claims.service import list_visible_claims, list_work_claims, s
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import WorkListing, WorkRow
 from tests.signoffs.scenario import CONSENTS
-from tests.signoffs.signed_works.test_signed_works import draft, run_as, scenario, site, submit
 from tests.support.queued_mail import list_mail
+from tests.support.scenarios.works_lists import draft, run_as, scenario, site, submit
 
 __all__ = ["draft", "scenario", "site"]  # fixtures
 

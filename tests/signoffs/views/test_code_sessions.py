@@ -15,6 +15,7 @@ from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
 from tests.support.scenarios.voting_site import open_vote
 from tests.support.sessions import restore_step_up
+from tests.support.signoffs.code_sessions import expire_sessions, start_session
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 RECEIPT, OTHER = "Your answer has been recorded.", "director@company.example"
@@ -26,15 +27,6 @@ def request_second_signer(site, round_id, member=1):
     db.run(
         requests.request_signature, site.scenario.staff, **target, name="Oda Jun", email=OTHER, language="en"
     )
-
-
-def start_session(page, **address):
-    return page.press("View your company’s answer").enter_code("Continue", **address)
-
-
-def expire_sessions(site):
-    update = sa.update(SignInSession).values(last_seen_at=datetime.now(UTC) - timedelta(hours=1))
-    db.run(lambda session, _act: session.execute(update).close(), site.scenario.staff)
 
 
 def copy_cookie(site, page):

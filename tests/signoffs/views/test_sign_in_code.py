@@ -9,7 +9,6 @@ from portal import db
 from portal.identity.models import SignInSession
 from portal.identity.people.service import get_people
 from portal.members.models import Member
-from portal.signoffs.requests import service as requests
 from tests.signoffs.requests.helpers import create_account
 from tests.signoffs.scenario import create_test_campaign
 from tests.signoffs.views.browsing import Page, open_link
@@ -17,6 +16,7 @@ from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import EMAIL, get_answer, read_secrets, request_signer
 from tests.support.scenarios.voting_site import open_vote
 from tests.support.sessions import ensure_authenticator, restore_step_up
+from tests.support.signoffs.signature_requests import request_signature
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 pytestmark = pytest.mark.integration
@@ -33,11 +33,6 @@ def signing_page(site, round_id):
     restore_step_up(site.app)
     request_signer(site, round_id)
     return ask_for_code(site, path=f"/rounds/{round_id}/sign").enter_code("Sign in")
-
-
-def request_signature(site, round_id, member, email=EMAIL):
-    target = {"round_id": round_id, "member_id": site.scenario.member_ids[member]}
-    return db.run(requests.request_signature, site.scenario.staff, **target, name="Aoki Ren", email=email)
 
 
 def backdate_sessions(site, minutes):

@@ -8,9 +8,9 @@ import pytest
 from portal import db
 from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.views.browsing import open_link
-from tests.signoffs.views.test_code_sessions import start_session
 from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
+from tests.support.signoffs.code_sessions import start_session
 
 pytestmark = pytest.mark.integration
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures

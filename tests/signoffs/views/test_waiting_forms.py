@@ -13,9 +13,9 @@ from portal.signoffs.views import waiting_forms
 from portal.web.installation import TEMP_FILES_KEY
 from portal.web.unsent_forms import read_entries
 from tests.signoffs.views.browsing import open_link
-from tests.signoffs.views.test_sign_in_code import request_signature
 from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
+from tests.support.signoffs.signature_requests import request_signature
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 TYPED = {"title": "Harbourmaster", "naming": "unnamed", "listing": "withheld", "corrections": None}

@@ -16,8 +16,6 @@ from portal.signoffs.requests.codes import send_code
 from portal.signoffs.requests.grants import declare_authority
 from portal.signoffs.tally import list_signoff_history
 from portal.signoffs.voiding.service import review_approvals
-from tests.members.invitations.test_handover import hand_over
-from tests.members.seats.test_authority_claims import _newest_token
 from tests.signoffs.requests.conftest import draft, vote
 from tests.signoffs.requests.helpers import (
     EMAIL,
@@ -30,11 +28,13 @@ from tests.signoffs.requests.helpers import (
     send_request,
     start_code_session,
 )
-from tests.signoffs.voiding.test_service import REASON, void
+from tests.support.members.authority_claims import newest_token
+from tests.support.members.handover import hand_over
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.link_signer import get_signer_actor
 from tests.support.scenarios.offline_answers import add_user
 from tests.support.scenarios.voting_site import site
+from tests.support.signoffs.voiding import REASON, void
 
 __all__ = ["draft", "site", "vote"]
 
@@ -92,7 +92,7 @@ def test_approval_review_distinguishes_removed_signer_from_one_who_left(site):
     db.run(
         accept_invitation,
         anonymous_actor(),
-        token=_newest_token(),
+        token=newest_token(),
         name="Successor",
         password=PASSWORD,
     )

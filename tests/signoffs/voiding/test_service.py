@@ -23,11 +23,9 @@ from portal.signoffs.receipts.layouts import v1 as layout_v1
 from portal.signoffs.receipts.pdf import render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from portal.signoffs.receipts.verification import verify_logged, verify_proof_document
-from portal.signoffs.voiding.service import VOID_LOG_KIND, void_approval
+from portal.signoffs.voiding.service import VOID_LOG_KIND
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
-from tests.signoffs.receipts.test_pdf import key
-from tests.signoffs.test_emails import MAIL
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.offline_answers import (
     LATER,
@@ -37,17 +35,13 @@ from tests.support.scenarios.offline_answers import (
     voting,
 )
 from tests.support.scenarios.round_progress import MAJORITY_OF_ANSWERS
+from tests.support.signoffs.email_samples import MAIL
+from tests.support.signoffs.receipt_key import key
+from tests.support.signoffs.voiding import REASON, void
 
 __all__ = ["key", "voting"]
 
-REASON = "The invitation went to a mistyped address."
 RESERVATION = {"section_id": "law", "text": "Softer, please."}
-
-
-def void(scenario, signoff, *, act=None, reason=REASON):
-    return db.run(
-        void_approval, act or scenario.staff, round_id=scenario.round.id, signoff_id=signoff.id, reason=reason
-    )
 
 
 def get_answer(scenario, member=0):

@@ -36,6 +36,7 @@ from tests.application.html_checks import page, text_of
 from tests.application.rows import insert
 from tests.application.small_app import client_with_new_seat
 from tests.conftest import make_actor
+from tests.support.statements import count_statements
 from tests.works.sample_lists import make_works_scenario
 
 pytestmark = pytest.mark.both_databases
@@ -398,18 +399,6 @@ def test_table_pages_render_in_each_language_with_any_query(app, staff, code):
     ):
         for query in ("", "?q=x&search=x", "?page=9", "?sort=name&order=desc&select=all"):
             assert client.get(url + query).status_code == 200
-
-
-def count_statements(client, url: str) -> int:
-    count: list[int] = []
-
-    def record(*_args) -> None:
-        count.append(1)
-
-    sa.event.listen(db.get_database().read, "before_cursor_execute", record)
-    assert client.get(url).status_code == 200
-    sa.event.remove(db.get_database().read, "before_cursor_execute", record)
-    return len(count)
 
 
 @pytest.mark.integration

@@ -1,7 +1,6 @@
 """One member's claims equal those derived for the whole campaign, and cost only that member's shared works."""
 
 import random
-from contextlib import contextmanager
 from fractions import Fraction
 
 import pytest
@@ -22,6 +21,7 @@ from tests.application.rows import insert
 from tests.bench.query_counter import count_queries
 from tests.conftest import make_actor
 from tests.support.matches import list_matches
+from tests.support.works.query_cost import count_sqlite_steps
 from tests.works.sample_lists import AT, MEMBER_ROLES, WorksScenario, make_works_scenario
 
 
@@ -211,25 +211,6 @@ def test_works_linked_by_a_chain_of_keys_form_one_claim(scenario):
     (claim,) = read(scenario, derivation.derive_member_claims, scenario.one.member_id).claims
     assert len(claim.rows) == 4
     assert (claim,) == read(scenario, service.derive_current_claims).claims
-
-
-@contextmanager
-def count_sqlite_steps():
-    """Count SQLite's virtual machine steps, which reveal rows that are scanned but not returned."""
-    steps, connections = [], set()
-
-    def watch(_connection, cursor, *_args):
-        if hasattr(cursor.connection, "set_progress_handler"):
-            connections.add(cursor.connection)
-            cursor.connection.set_progress_handler(lambda: steps.append(1), 1)
-
-    sa.event.listen(sa.Engine, "before_cursor_execute", watch)
-    try:
-        yield steps
-    finally:
-        sa.event.remove(sa.Engine, "before_cursor_execute", watch)
-        for connection in connections:
-            connection.set_progress_handler(None, 1)
 
 
 @pytest.mark.integration

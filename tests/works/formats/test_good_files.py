@@ -1,14 +1,13 @@
 """Valid but awkward files, one quirk each, are read correctly."""
 
 import datetime as dt
-import io
 
 import pytest
-import xlsxwriter
 
 from portal.table_imports.spreadsheets.table import ReadOptions
 from portal.works.fields.work import WorkKind
 from portal.works.formats.spreadsheet import SMALL_ROWS, WorksImportOptions, is_small_file, read_works_file
+from tests.support.works.workbooks import build_workbook
 from tests.works.workbooks import (
     BOOK,
     BOOK_RELS,
@@ -170,14 +169,6 @@ def test_western_japanese_era_and_serial_dates_are_parsed(cell):
 
 
 # --- XLSX -----------------------------------------------------------------------------------------
-
-
-def build_workbook(write, **options):
-    """Return an XLSX workbook that *write* fills."""
-    out = io.BytesIO()
-    with xlsxwriter.Workbook(out, {"in_memory": True, **options}) as book:
-        write(book)
-    return out.getvalue()
 
 
 def cover_sheet(book):

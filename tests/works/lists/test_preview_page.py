@@ -5,7 +5,7 @@ import re
 import pytest
 
 from tests.application.small_app import submit
-from tests.works.lists.test_uploads import WorksListPage
+from tests.support.works.list_page import WorksListPage
 from tests.works.sample_lists import make_works_scenario
 from tests.works.workbooks import build_xlsx
 

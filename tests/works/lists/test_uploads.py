@@ -1,8 +1,6 @@
 """Uploading a works file: previewing, changing how it is read, updating a list and fixing invalid rows."""
 
-import io
 import json
-import re
 import zlib
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -23,8 +21,8 @@ from portal.works.lists.invalid_rows import get_invalid_row
 from portal.works.lists.service import get_draft_works, undo_last_change
 from portal.works.lists.uploads import confirm_upload, get_upload_preview
 from portal.works.models import Upload
-from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
+from tests.support.works.list_page import WorksListPage
 from tests.works.sample_lists import WorksScenario, make_works_scenario
 from tests.works.workbooks import build_xlsx
 
@@ -32,44 +30,6 @@ from tests.works.workbooks import build_xlsx
 @pytest.fixture
 def scenario(app) -> WorksScenario:
     return make_works_scenario()
-
-
-class WorksListPage:
-    """The works list pages, as the scenario's first member uses them."""
-
-    def __init__(self, app, scenario) -> None:
-        self.scenario, self.client, self.home = (
-            scenario,
-            client_with_new_seat(app, scenario.one),
-            f"/campaigns/{scenario.campaign_id}/works",
-        )
-
-    def page_text(self, path=""):
-        response = self.client.get(self.home + path)
-        assert response.status_code == 200, response.text
-        return text_of(page(response.text))
-
-    def upload(self, data: bytes, name="works.csv"):
-        return submit(self.client, f"{self.home}/upload", on=self.home, file=(io.BytesIO(data), name))
-
-    def post_preview(self, path: str, **fields):
-        form = self.client.get(f"{self.home}/preview").text
-        upload_id = re.search(r'name="shown"[^>]*value="([^"]+)"', form)[1]
-        return submit(self.client, self.home + path, on=f"{self.home}/preview", shown=upload_id, **fields)
-
-    def works(self):
-        return [
-            (row.title, row.published) for row in db.read(get_draft_works, self.scenario.one, **self.scope())
-        ]
-
-    def version(self) -> str:
-        return str(self.scenario.list(self.scenario.one).version)
-
-    def scope(self):
-        return self.scenario.scope(self.scenario.one)
-
-    def preview(self):
-        return db.read(get_upload_preview, self.scenario.one, **self.scope())
 
 
 @pytest.fixture

@@ -1,0 +1,100 @@
+"""A local webhook receiver, and an endpoint that is registered for it."""
+
+import base64
+import hmac
+import threading
+from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
+from hashlib import sha256
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import pytest
+
+from portal import db
+from portal.api.webhooks import service as webhooks
+from portal.audit import log
+from portal.core.actor import Actor, system_actor
+from portal.core.permissions import Role
+from tests.application.rows import insert
+from tests.conftest import make_actor
+
+KEY = "k" * 32
+SYSTEM = system_actor(datetime(2026, 11, 21, 3, 4, 5, tzinfo=UTC))
+
+
+class Receiver(ThreadingHTTPServer):
+    """A loopback endpoint that records requests and responds with *status*."""
+
+    daemon_threads = True
+
+    def __init__(self) -> None:
+        super().__init__(("127.0.0.1", 0), _Handler)
+        self.calls: list[tuple[dict[str, str], bytes]] = []
+        self.status = 204
+        self.retry_after = ""
+
+    @property
+    def url(self) -> str:
+        return f"http://127.0.0.1:{self.server_port}/hook?x=1"
+
+
+class _Handler(BaseHTTPRequestHandler):
+    server: Receiver
+
+    def do_POST(self) -> None:
+        body = self.rfile.read(int(self.headers["content-length"]))
+        self.server.calls.append(({key.lower(): value for key, value in self.headers.items()}, body))
+        self.send_response(self.server.status)
+        if self.server.retry_after:
+            self.send_header("Retry-After", self.server.retry_after)
+        if self.server.status == 302:
+            self.send_header("Location", f"http://127.0.0.1:{self.server.server_port}/elsewhere")
+        self.end_headers()
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+@pytest.fixture
+def receiver() -> Iterator[Receiver]:
+    with Receiver() as server:
+        thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})
+        thread.start()
+        yield server
+        server.shutdown()
+        thread.join(5)
+
+
+def accepts(secret: str, headers: dict[str, str], body: bytes, now: datetime) -> bool:
+    """Verify as the specification requires: a timestamp within five minutes and one valid signature."""
+    sent_at = datetime.fromtimestamp(int(headers["webhook-timestamp"]), UTC)
+    if abs(now - sent_at) > timedelta(minutes=5):
+        return False
+    content = b".".join([headers["webhook-id"].encode(), headers["webhook-timestamp"].encode(), body])
+    key = base64.b64decode(secret.removeprefix("whsec_"))
+    expected = base64.b64encode(hmac.new(key, content, sha256).digest()).decode()
+    return any(
+        hmac.compare_digest(f"v1,{expected}", signature)
+        for signature in headers["webhook-signature"].split(" ")
+    )
+
+
+def actor_with(role: Role = Role.administrator, **kw) -> Actor:
+    return make_actor(role, at=SYSTEM.at, **kw)
+
+
+def insert_person(session, act: Actor) -> None:
+    """Insert the actor's person row, which a foreign key requires."""
+    insert(session, "person", id=act.person_id)
+
+
+def registered(url: str, *kinds: str) -> str:
+    """Register an endpoint for the log entry *kinds*, and return its signing secret."""
+    admin = actor_with()
+    db.run(insert_person, admin)
+    return db.run(webhooks.register_endpoint, admin, url=url, kinds=kinds, secret_key=KEY, loopback=True)
+
+
+def write(session, act: Actor, *, kind: str = "letters:letter:issued") -> None:
+    """Append one log entry of *kind*."""
+    log.append(session, act, kind, "abc", {"reference": "FCA-2026-0001", "名": "髙橋"})

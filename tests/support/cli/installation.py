@@ -1,0 +1,25 @@
+"""Point the commands at a test installation."""
+
+from pathlib import Path
+
+import pytest
+
+from portal import db
+from portal.app import create_app
+from portal.config.environment import from_environment
+from portal.letters.installation import Installation
+
+
+def use_installation(data: Path) -> Installation:
+    """Open the installation in *data* in this process too, as a web process would."""
+    app = create_app(from_environment({"RENSHO_DATA": str(data)}))
+    installation: Installation = app.extensions["rensho-house"]
+    return installation
+
+
+@pytest.fixture(autouse=True)
+def close_database():
+    yield
+    if db.engines._current is not None:
+        db.get_database().dispose()
+        db.set_database(None)

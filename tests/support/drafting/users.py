@@ -1,0 +1,13 @@
+"""Create the users who edit and release clauses."""
+
+from portal import db
+from portal.core.permissions import Role
+from portal.identity.people.service import create_person
+from tests.conftest import make_actor
+
+
+def create_user(role, name):
+    def make(session, act):
+        return create_person(session, act, email=f"{role}@association.example", name=name, language="en")
+
+    return make_actor(role, person_id=db.run(make, make_actor(Role.system)).id, person_name=name)

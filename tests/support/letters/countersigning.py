@@ -1,0 +1,16 @@
+"""Countersign and issue as an officer."""
+
+from portal import db
+from portal.letters.issuance import service as issuance
+
+
+def sign_and_issue(scenario, installation, act=None):
+    return db.run(
+        issuance.countersign_and_issue,
+        act or scenario.officers[0],
+        round_id=scenario.round.id,
+        revision_digest=scenario.round.revision_digest,
+        frame_digest=scenario.round.frame_digest,
+        house=installation,
+        accept_empty_annex=True,
+    )

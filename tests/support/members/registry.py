@@ -1,0 +1,53 @@
+"""The application and users of the member registry's pages."""
+
+from datetime import UTC, datetime
+
+import pytest
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.permissions import Role
+from portal.identity.people.service import create_person
+from portal.members.registry.service import set_association
+from portal.members.seats.service import add_seat
+from tests.identity.pages import Browser, small_app
+from tests.members.conftest import ASSOCIATION, PASSWORD
+
+NOW = datetime.now(UTC)
+
+
+@pytest.fixture
+def app(database, tmp_path):
+    act = system_actor(NOW)
+    app = small_app(tmp_path)
+    db.run(set_association, act, **ASSOCIATION)
+    for email, roles in (
+        ("sakura@alliance.example", [Role.administrator, Role.case_manager]),
+        ("iris@alliance.example", [Role.auditor, Role.officer]),
+    ):
+        person = db.run(create_person, act, email=email, name="雲野 さくら", language="en", password=PASSWORD)
+        db.run(
+            add_seat,
+            act,
+            person_id=person.id,
+            member_id=None,
+            roles=roles,
+            title={"en": "Secretary General"},
+        )
+    return app
+
+
+@pytest.fixture
+def staff(app):
+    browser = Browser(app)
+    browser.sign_in("sakura@alliance.example", PASSWORD)
+    return browser
+
+
+def sign_in_member_user(app, member, *roles, email="aya@mizuki.example"):
+    act = system_actor(NOW)
+    person = db.run(create_person, act, email=email, name="水城 彩", language="ja", password=PASSWORD)
+    db.run(add_seat, act, person_id=person.id, member_id=member.id, roles=roles, authority="Director")
+    browser = Browser(app)
+    browser.sign_in(email, PASSWORD)
+    return browser

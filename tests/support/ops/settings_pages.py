@@ -1,0 +1,49 @@
+"""Open a portal's settings as its administrator."""
+
+from datetime import UTC, datetime
+
+import pytest
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.permissions import Role
+from portal.members.registry.service import set_association
+from tests.identity.pages import Browser, small_app
+from tests.members.conftest import ASSOCIATION, PASSWORD
+from tests.support.servers import free_port
+from tests.support.staff import add_staff
+
+SYSTEM = system_actor(datetime.now(UTC))
+ADMIN = "hana@alliance.example"
+SECRET = "hunter2-secret"
+MAIL = {
+    "host": "127.0.0.1",
+    "port": str(free_port()),  # Saving tests the server.
+    "encryption": "smtp",
+    "sender": "Office <office@alliance.example>",
+}
+ACCOUNT = {**MAIL, "user": "office@alliance.example", "smtp_password": SECRET}
+
+
+@pytest.fixture
+def open_portal(sqlite_database, tmp_path):
+    db.run(set_association, SYSTEM, **ASSOCIATION, language="en", settings={"assurance": "standard"})
+    add_staff(ADMIN, Role.administrator, Role.case_manager, password=PASSWORD)
+
+    def open_with(**changes) -> Browser:
+        browser = Browser(small_app(tmp_path, **changes))
+        browser.sign_in(ADMIN, PASSWORD)
+        browser.post("/language", page="/settings", language="en")
+        return browser
+
+    return open_with
+
+
+@pytest.fixture
+def browser(open_portal) -> Browser:
+    return open_portal()
+
+
+def get_current(browser: Browser):
+    """Return the installation with its stored settings applied."""
+    return browser.client.application.extensions["rensho-house"].current()

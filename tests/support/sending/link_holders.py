@@ -1,0 +1,61 @@
+"""People who act through a personal link and have no account."""
+
+import re
+
+import sqlalchemy as sa
+
+from portal import db
+from portal.notifications import mailer
+from portal.notifications.content.rendering import render_email
+from portal.notifications.models import Message
+from portal.signoffs.answers import participation
+from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.lists.service import get_works_list, replace_rows
+from portal.works.submissions import service as submissions
+from tests.signoffs.requests.helpers import anonymous_actor, client_with, start_code_session
+from tests.support.scenarios.link_signer import actor_at
+
+JANE, OMAR, YUI = "jane@acme.example", "omar@acme.example", "yui@aozora.example"
+LINES = f"ACME, Jane Smith, {JANE}\nAozora Ltd, Yui Ono, {YUI}"
+
+
+class Holder:
+    """A person who has opened their link and entered a code."""
+
+    def __init__(self, app, office, token):
+        self.session = start_code_session(token)
+        self.client = client_with(app, self.session)
+        self.home = f"/campaigns/{office.letter.campaign_id}/works"
+        self.act = actor_at(app, self.session, self.home)
+        self.scope = {"campaign_id": office.letter.campaign_id, "member_id": self.act.member_id}
+        db.run(participation.join_letter, self.act, letter_id=office.letter.id)
+
+    def submit_list(self, *titles):
+        db.run(
+            replace_rows,
+            self.act,
+            **self.scope,
+            rows=[
+                WorkRow(
+                    title,
+                    kind=WorkKind.film,
+                    published="2013",
+                    url=f"https://films.example/{title.split()[0]}",
+                )
+                for title in titles
+            ],
+        )
+        version = db.read(get_works_list, self.act, **self.scope).version
+        return db.run(submissions.submit_list, self.act, **self.scope, consent="public", shown=version)
+
+
+def read_emails(template):
+    """Return the text and the personal link's token of each queued email of this kind, by recipient."""
+    query = sa.select(Message.recipient, Message.context, Message.secret).where(Message.template == template)
+    emails = {}
+    for to, context, secret in db.read(lambda session, _act: session.execute(query).all(), anonymous_actor()):
+        assert to not in emails
+        values = {**context, **mailer.get_mailer().decrypt(secret)}
+        text = render_email(template, "en", values, mailer.get_mailer())[1]
+        emails[to] = text, re.search(r"/sign/([\w-]+)", text)[1]
+    return emails

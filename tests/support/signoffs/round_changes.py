@@ -1,0 +1,29 @@
+"""Extend an open round, or revise its letter."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+from portal import db
+from portal.signoffs.rounds import extension
+from tests.signoffs.scenario import AT, DEADLINE, DUE
+from tests.signoffs.scenario import LATER as DUE_LATER
+
+LATER = DEADLINE + timedelta(days=7)
+
+
+def extend(scenario, deadline=LATER, *, at=AT, reason="Two boards meet next week.", shown=None, **options):
+    act = replace(scenario.staff, at=at)
+    return db.run(
+        extension.extend_round,
+        act,
+        round_id=scenario.round.id,
+        deadline=deadline,
+        reason=reason,
+        shown=shown or scenario.now().deadline,
+        **options,
+    )
+
+
+def publish_new_revision(scenario):
+    """Publish a new revision, which supersedes the open vote."""
+    scenario.publish(change=lambda _code, text: text.replace(DUE, DUE_LATER))

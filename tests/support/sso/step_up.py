@@ -1,0 +1,76 @@
+"""Sign in, and confirm one's identity again, at a provider."""
+
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.core.permissions import Role
+from portal.identity.models import SignInSession
+from portal.identity.sessions import load_session
+from portal.identity.sso.errors import OidcError
+from portal.identity.sso.login import AuthorizationResponse, complete_sso_flow, start_sso_reauthentication
+from portal.members.invitations.answers import SsoRegistryAdapter
+from tests.identity.sso.world import BROWSER, SsoWorld, make_anonymous_actor
+
+
+def signed_in(world: SsoWorld, person_id: str = "", *, minutes: int = 0):
+    """Return the actor and session token of a user who signed in at the provider *minutes* ago."""
+    result = world.sign_in()
+    assert result.entered is not None
+    at = datetime.now(UTC) - timedelta(minutes=minutes)
+    view = db.read(
+        lambda session, act: load_session(session, result.entered.token, act.at),
+        make_anonymous_actor(),
+    )
+    factors = tuple(replace(factor, at=at) for factor in view.factors)
+    act = make_anonymous_actor(
+        person_id=person_id or view.person_id,
+        member_id=world.member,
+        roles=frozenset({Role.viewer}),
+        factors=factors,
+    )
+    return act, result.entered.token
+
+
+def start_reauthentication(world: SsoWorld, act, provider: str = "") -> str:
+    return start_sso_reauthentication(
+        act, provider_id=provider or world.provider, browser=BROWSER, setup=world.setup
+    )
+
+
+def finish_reauthentication(world: SsoWorld, act, token: str, response):
+    return complete_sso_flow(
+        act,
+        provider_id=world.provider,
+        response=AuthorizationResponse(**response),
+        browser=BROWSER,
+        setup=world.setup,
+        registry=SsoRegistryAdapter(),
+        token=token,
+    )
+
+
+def reauthenticate(world: SsoWorld, act, token: str):
+    return finish_reauthentication(
+        world, act, token, world.server.authorize(start_reauthentication(world, act))
+    )
+
+
+def assert_rejected(reason: str, call, *given) -> None:
+    with pytest.raises(OidcError) as caught:
+        call(*given)
+    assert caught.value.reason == reason
+
+
+def age_sessions() -> None:
+    """Backdate the factors of all sessions by half an hour."""
+    old = (datetime.now(UTC) - timedelta(minutes=30)).isoformat()
+
+    def age(session, _act) -> None:
+        for row in session.scalars(sa.select(SignInSession)):
+            row.factors = [{**factor, "at": old} for factor in row.factors]
+
+    db.run(age, make_anonymous_actor())
