@@ -15,15 +15,15 @@ from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.web.installation import current_installation
 from tests.drafting.docx.word_editor import WordSimulator
 from tests.journeys.people import place_cursor
-from tests.sending import conftest
 from tests.signoffs.scenario import build_scenario
 from tests.support.pdf_files import make_pdf
 from tests.support.scenarios.finished_pdf import upload_pdf
 from tests.support.scenarios.shared_draft import SharedDraft
+from tests.support.sending import fixtures
 
 pytestmark = pytest.mark.browser
 
-app = conftest.app  # the fixture
+app = fixtures.app  # the fixture
 
 PAUSE_MS = 2500
 

@@ -8,11 +8,11 @@ from playwright.sync_api import Browser, Page, expect
 from werkzeug.serving import make_server
 
 from tests.drafting.letters import WITH_ONE_DOUBT
-from tests.sending import conftest, review_page
+from tests.support.sending import fixtures, review_page
 
 pytestmark = pytest.mark.browser
 
-app, office, site = conftest.app, conftest.office, review_page.site  # the fixtures
+app, office, site = fixtures.app, fixtures.office, review_page.site  # the fixtures
 
 CONTROLS = "main :is(a, button, input, select, summary, textarea):visible"
 

@@ -7,11 +7,11 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 from werkzeug.serving import make_server
 
-from tests.sending import conftest, review_page
+from tests.support.sending import fixtures, review_page
 
 pytestmark = pytest.mark.browser
 
-app, office, site = conftest.app, conftest.office, review_page.site  # the fixtures
+app, office, site = fixtures.app, fixtures.office, review_page.site  # the fixtures
 
 
 @pytest.fixture

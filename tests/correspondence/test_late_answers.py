@@ -22,13 +22,13 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.web.jinja.filters import get_user_timezone
 from tests.application.small_app import client_of
 from tests.letters.register.issued import SILENT, issue_open_vote
-from tests.sending.link_visitor import read_mail
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import CONSENTS, start_of_minute
 from tests.signoffs.views.browsing import Page
 from tests.support.scenario_snapshots import run_or_restore
 from tests.support.scenarios import offline_answers
 from tests.support.scenarios.corrections import add_second_staff_user, amend, submit_objection
+from tests.support.sending.link_visitor import read_mail
 
 pytestmark = pytest.mark.integration
 APPROVE, MINUTE = "Record approval and authority to send", timedelta(minutes=1)

@@ -28,12 +28,12 @@ from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.supporters import SignOnAnswer, accept_answers
 from tests.application.small_app import client_of
 from tests.letters.register.issued import SILENT, issue_open_vote
-from tests.sending.sign_on_visitor import Visitor
 from tests.signoffs.requests.helpers import client_with, start_code_session
 from tests.signoffs.scenario import CONSENTS, start_of_minute
 from tests.support.letters.link_signers import list_recipients, sign_follow_up
 from tests.support.queued_mail import list_mail
 from tests.support.scenario_snapshots import run_or_restore
+from tests.support.sending.sign_on_visitor import Visitor
 
 NEWCOMER = "lee@quay.example"
 PUBLIC = {**CONSENTS, "naming": "public", "listing": "withheld"}

@@ -13,10 +13,10 @@ from portal.sending.drafts import create_letter
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import mailbox
 from portal.signoffs.rounds.closing import close_round
-from tests.sending.conftest import app, office
-from tests.sending.link_visitor import JANE, Visitor, circulate
 from tests.signoffs.requests.helpers import anonymous_actor, client_with
 from tests.support.scenarios.office import LETTER
+from tests.support.sending.fixtures import app, office
+from tests.support.sending.link_visitor import JANE, Visitor, circulate
 from tests.support.sessions import client_for
 from tests.support.statements import count_statements
 

@@ -18,12 +18,12 @@ from portal.ops import alerts, mailbox
 from portal.ops.system.records import get_records
 from portal.worker import make_worker
 from tests.notifications.conftest import relay
-from tests.sending.conftest import app, office
-from tests.sending.link_visitor import JANE, YAMADA
 from tests.support.dovecot import PASSWORD, Dovecot
 from tests.support.ops.settings_pages import ACCOUNT, browser, get_current, open_portal
 from tests.support.scenarios.bounce_reports import make_report, with_date
 from tests.support.scenarios.status_page import ACME, AOZORA, Status
+from tests.support.sending.fixtures import app, office
+from tests.support.sending.link_visitor import JANE, YAMADA
 from tests.support.sending.mail_server import enter_server, run_worker
 from tests.support.servers import free_port
 

@@ -17,10 +17,10 @@ from portal.notifications.models import Message
 from portal.sending.drafts import save_signers
 from portal.sending.signers import read_signer_table
 from tests.application.small_app import client_of
-from tests.sending.link_visitor import JANE, Visitor, execute, read_mail
 from tests.support.scenarios.mail_queue import enqueue_mail
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.shared_draft import read_form
+from tests.support.sending.link_visitor import JANE, Visitor, execute, read_mail
 
 pytestmark = pytest.mark.variation
 

@@ -7,8 +7,8 @@ import pytest
 
 from portal import db
 from portal.signoffs.rounds.closing import cancel_round
-from tests.sending.link_visitor import JANE, Visitor, find_last, letter
-from tests.sending.review_page import open_review, press, site
+from tests.support.sending.link_visitor import JANE, Visitor, find_last, letter
+from tests.support.sending.review_page import open_review, press, site
 
 __all__ = ["letter", "site"]  # fixtures
 

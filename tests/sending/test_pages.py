@@ -14,12 +14,12 @@ from portal.campaigns import service as campaigns
 from portal.campaigns.participation import invite_members
 from portal.sending.signers import MAX_SIGNERS
 from tests.drafting.letters import FINISHED
-from tests.sending import review_page
-from tests.sending.review_page import open_review, press
-from tests.sending.secretary import Secretary
 from tests.signoffs.rounds.review_form import read_review_form
 from tests.support.scenarios.office import LETTER, LINES
 from tests.support.scenarios.signers_page import enter_signers, submit_signers
+from tests.support.sending import review_page
+from tests.support.sending.review_page import open_review, press
+from tests.support.sending.secretary import Secretary
 
 site = review_page.site  # the fixture
 

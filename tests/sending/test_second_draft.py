@@ -13,9 +13,9 @@ from portal.drafting.discussion import comments
 from portal.drafting.visibility import Audience
 from tests.application.small_app import client_of, submit
 from tests.drafting.docx.word_editor import WordSimulator
-from tests.sending.link_visitor import JANE, YAMADA, Visitor, circulate, execute, read_mail
 from tests.signoffs.requests.helpers import configure
 from tests.support.scenarios.shared_draft import read_form
+from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, circulate, execute, read_mail
 
 ONLY_ACME = f"ACME, Jane Smith, {JANE}"
 

@@ -7,9 +7,9 @@ from portal.campaigns.participation import ensure_joined
 from portal.core.permissions import Role
 from portal.sending.service import circulate_letter
 from portal.sending.signers import read_signer_table
-from tests.sending.link_visitor import JANE, letter, read_mail
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.ways_in import acme
+from tests.support.sending.link_visitor import JANE, letter, read_mail
 
 __all__ = ["acme", "letter"]  # fixtures
 

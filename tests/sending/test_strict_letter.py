@@ -27,11 +27,11 @@ from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.requests.service import request_signature
 from portal.signoffs.rounds.extension import extend_round
-from tests.sending.link_visitor import JANE, Visitor, find_last, read_mail
-from tests.sending.review_page import click, open_review, site  # noqa: F401 - a fixture
 from tests.signoffs.requests.helpers import PASSWORD, anonymous_actor, configure, proven_invitee
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.status_page import Status
+from tests.support.sending.link_visitor import JANE, Visitor, find_last, read_mail
+from tests.support.sending.review_page import click, open_review, site  # noqa: F401 - a fixture
 from tests.support.sending.staff_colleague import ACME, add_colleague
 
 KAI = "kai@acme.example"

@@ -23,7 +23,6 @@ from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.roll import digest_roll
 from tests.faults.clients import hidden_fields
-from tests.sending.review_page import click
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import CONSENTS, STRICT
 from tests.support.queued_mail import list_mail
@@ -38,6 +37,7 @@ from tests.support.scenarios.link_signer import (
 from tests.support.scenarios.offline_answers import MemoryFileStore, add_user, confirm, record_answer, voting
 from tests.support.scenarios.renames import rename_company, rename_signer, run_jobs
 from tests.support.scenarios.voting_site import site
+from tests.support.sending.review_page import click
 from tests.support.signoffs.preparation import add_colleague, set_two_person_rule
 
 __all__ = ["round_id", "site", "voting"]  # fixtures

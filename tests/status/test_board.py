@@ -22,10 +22,10 @@ from portal.status.company_table import load_all_companies
 from portal.status.last_contact import get_last_contacts
 from portal.status.progress import get_campaign_status
 from tests.application.small_app import small_app, submit
-from tests.sending.link_visitor import execute
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import build_scenario
 from tests.support.read_confirmations import store_read_confirmation
+from tests.support.sending.link_visitor import execute
 from tests.support.sessions import client_for
 
 NOW = datetime.now(UTC)

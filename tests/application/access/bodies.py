@@ -564,7 +564,7 @@ NEVER_ACCEPTED = (
     "members.setup",  # The installation is set up: tests/members/setup covers it.
     "microsoft.cancel",  # This is a demo. tests/ops/settings covers it.
     "backup.upload",  # The installation is set up: tests/ops/backup/test_upload.py covers it.
-    "sending.sign_on",  # Strict has no sign-on link. tests/sending/test_sign_on.py covers these two.
+    "sending.sign_on",  # Strict has no sign-on link. tests/sending/sign_on/test_sign_on.py covers these two.
     "sending.sign_on_status",
     "settings.email",  # This is a demo. tests/ops/settings covers these four.
     "settings.seal",

@@ -11,10 +11,10 @@ from portal.signoffs.rounds.closing import close_due_rounds
 from portal.signoffs.rounds.queries import list_letter_rounds
 from tests.api.scenario import create_api_client
 from tests.identity.pages import small_app
-from tests.sending.review_page import open_review, press
-from tests.sending.secretary import Secretary
 from tests.support.scenarios.office import LETTER, restore_office
 from tests.support.scenarios.voting_site import Site
+from tests.support.sending.review_page import open_review, press
+from tests.support.sending.secretary import Secretary
 
 
 class _OfficeJob:

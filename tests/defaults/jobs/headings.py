@@ -10,10 +10,10 @@ from portal.works.lists.service import get_draft_works
 from portal.works.submissions.service import load_submission_rows
 from tests.application.small_app import client_with_new_seat, submit
 from tests.identity.pages import small_app
-from tests.sending.link_visitor import Visitor
 from tests.signoffs.views.browsing import Page
 from tests.support.scenarios.office import LETTER, restore_office
 from tests.support.scenarios.status_page import ACME
+from tests.support.sending.link_visitor import Visitor
 from tests.support.sessions import client_for
 from tests.works.sample_lists import make_works_scenario
 

@@ -10,9 +10,9 @@ from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
 from tests.api.scenario import create_api_client
 from tests.identity.pages import small_app
-from tests.sending.link_visitor import JANE, Visitor
 from tests.support.scenarios.office import restore_office
 from tests.support.scenarios.signer_names import SignerNames
+from tests.support.sending.link_visitor import JANE, Visitor
 from tests.support.sessions import client_for
 
 

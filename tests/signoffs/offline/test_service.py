@@ -39,7 +39,6 @@ from portal.signoffs.signed_works.earlier_lists import provide_list
 from portal.signoffs.signed_works.entries import list_entries
 from portal.signoffs.tally import list_signoff_history
 from portal.works.fields.work import WorkRow
-from tests.sending.sign_on_visitor import read_emails
 from tests.signoffs.scenario import AT, CONSENTS, STRICT, make_submission
 from tests.support.scenarios.offline_answers import (
     LATER,
@@ -52,6 +51,7 @@ from tests.support.scenarios.offline_answers import (
     voting,
 )
 from tests.support.scenarios.races import run_concurrently
+from tests.support.sending.sign_on_visitor import read_emails
 
 __all__ = ["voting"]  # fixtures
 

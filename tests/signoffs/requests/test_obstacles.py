@@ -20,7 +20,6 @@ from portal.members.seats.service import list_active_seats, load_seat
 from portal.signoffs.requests.obstacles import map_obstacles
 from portal.signoffs.rounds import reminders
 from tests.bench.query_counter import count_queries
-from tests.sending.link_visitor import execute, read_mail
 from tests.signoffs.requests.helpers import (
     EMAIL,
     PASSWORD,
@@ -31,6 +30,7 @@ from tests.signoffs.requests.helpers import (
 )
 from tests.support.scenarios.link_signer import read_secrets
 from tests.support.scenarios.voting_site import Site
+from tests.support.sending.link_visitor import execute, read_mail
 
 
 def answer_invitation(use_case, **arguments):

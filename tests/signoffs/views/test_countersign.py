@@ -20,8 +20,8 @@ from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.rounds.freezing import preview_issuance
 from portal.signoffs.rounds.reopening import reopen_round
 from tests.faults.clients import hidden_fields
-from tests.sending.link_visitor import read_mail
 from tests.support.scenarios.voting_site import site  # noqa: F401  # A fixture.
+from tests.support.sending.link_visitor import read_mail
 from tests.support.sessions import restore_step_up
 
 

@@ -17,9 +17,9 @@ from portal.members.invitations.service import invite_person
 from portal.sending.drafts import create_letter
 from tests.application.html_checks import ValidatingClient
 from tests.identity.sso.mock_provider import CLIENT, SECRET, ProviderFaults, run_mock_provider
-from tests.sending.link_visitor import JANE, Visitor, find_last
 from tests.signoffs.requests.helpers import PASSWORD
 from tests.support.scenarios.office import LETTER
+from tests.support.sending.link_visitor import JANE, Visitor, find_last
 from tests.support.sessions import client_for, ensure_authenticator, next_code
 from tests.support.signing import read_submission
 

@@ -1,0 +1,251 @@
+"""What a later letter takes from earlier ones, and how drafts are titled, resumed and discarded."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.campaigns.letter_options import LetterOptions
+from portal.drafting.imports.reader import import_text
+from portal.drafting.imports.service import create_imported_letter
+from portal.members.people.signers import get_company_signers
+from portal.members.privacy import erase_person
+from portal.people import member_merge
+from portal.rehearsal.scenario import publish_working_copy
+from portal.sending.copies import copy_with_settings
+from portal.sending.drafts import create_campaign, list_signers, save_signers
+from portal.sending.privacy import erase_planned_signer
+from portal.sending.signer_table import SignerTable
+from portal.sending.signers import read_signer_table
+from portal.signoffs import service as signoffs
+from portal.signoffs.models import Visibility
+from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.closing import cancel_round
+from tests.drafting.letters import FINISHED
+from tests.support.locks import record_locks
+from tests.support.scenarios.office import LETTER
+from tests.support.scenarios.voting_site import Site
+from tests.support.sending.link_visitor import JANE, YAMADA, Visitor
+from tests.support.sending.review_page import press
+from tests.support.sending.secretary import NEW, Secretary
+
+BOB = "bob@acme.example"
+TITLED = read_signer_table(f"Company,Name,Job title,Email\nAcme,Jane Smith,Head of Rights,{JANE}").signers
+
+
+@pytest.fixture
+def site(app, office):
+    return Site(app, office)
+
+
+def copy(office):
+    values = {"addressee": {"names": {}}, "collects_works": False}
+    return replace(
+        office, letter=db.run(copy_with_settings, office.staff, letter_id=office.letter.id, **values)
+    )
+
+
+def list_emails(office):
+    return {signer.email for signer in db.read(list_signers, office.staff, letter_id=office.letter.id)}
+
+
+def appoint(office, name, email, member_id=None):
+    scope = {"letter_id": office.letter.id, "member_id": member_id or office.members["Acme, Inc."]}
+    return db.run(requests.request_signature, office.staff, name=name, email=email, **scope)
+
+
+def get_campaign(office):
+    return db.fetch(campaigns.load_campaign, office.letter.campaign_id)
+
+
+def update_campaign(office, **changes):
+    view = get_campaign(office)
+    values = {name: getattr(view, name) for name in ("title", "addressee", "summary", "order_rule")}
+    db.run(campaigns.update_campaign, office.staff, campaign_id=view.id, **values | changes)
+
+
+@pytest.mark.variation
+def test_copy_is_sent_in_three_submissions_with_settings_but_no_deadline_or_message(site, office):
+    update_campaign(office, collects_works=True, letter_options=LetterOptions(numbered=True))
+    first = office.send(rule="unanimity", message="By Friday.", visibility=Visibility.counts)
+    appoint(office, "Bob Ray", BOB)
+    editor = site.post(office.staff, NEW, start="copy", copy=office.letter.id).location
+    page = site.get(office.staff, site.post(office.staff, editor, **{"continue": "yes"}).location)
+    assert "previous deadline" not in page
+    round_id = press(site, page, 303, send="1").split("/")[-1]
+    second = db.read(signoffs.get_round, office.staff, round_id=round_id)
+    assert (second.rule, second.visibility) == (first.rule, first.visibility)
+    assert second.deadline > first.deadline
+    campaign = db.fetch(campaigns.load_campaign, second.campaign_id)
+    assert (campaign.collects_works, campaign.letter_options.numbered) == (True, True)
+    sent = db.read(requests.list_requests, office.staff, round_id=round_id).values()
+    assert {(request.email, request.message) for request in sent} == {(BOB, ""), (YAMADA, "")}
+
+
+@pytest.mark.parametrize("change", ["left_at = created_at", "is_supporter = true"])
+def test_copy_lists_only_members(office, change):
+    office.send()
+    statement = sa.text(f"UPDATE member SET {change} WHERE contact_email = '{YAMADA}'")
+    db.run(lambda session, _act: session.execute(statement), office.staff)
+    assert list_emails(copy(office)) == {JANE}
+
+
+def test_copy_lists_a_merged_company_once(office):
+    view = office.send(f"Acme, Jane Smith, {JANE}\nDelta Ltd, Bob Ray, {BOB}")
+    db.run(cancel_round, office.staff, round_id=view.id, reason="Too early.")
+    ids = {"twin_id": office.members["Acme, Inc."], "kept_id": office.members["Delta Ltd"]}
+    shown = db.read(member_merge.preview_member_merge, office.staff, **ids).digest
+    db.run(member_merge.merge_members, office.staff, shown=shown, **ids)
+    assert list_emails(copy(office)) == {BOB}
+
+
+@pytest.mark.variation
+def test_copy_warns_of_a_name_that_is_not_public(site, office):
+    office.edit("the fees", "the fees of Acme, Inc.")
+    office.send()
+    code_page = Visitor(site.app).press("Approve and sign", title="Counsel", naming="unnamed")
+    code_page.enter_code("Confirm and sign")
+    editor = site.post(office.staff, NEW, start="copy", copy=office.letter.id).location
+    assert "which is not public" in site.get(office.staff, editor)
+
+
+@pytest.mark.variation
+def test_replaced_signer_does_not_return_through_an_older_case(office_on_each_database):
+    office = office_on_each_database
+    office.send(TITLED)
+    second = copy(office)
+    second.send()
+    appoint(second, "Bob Ray", BOB)
+    appoint(office, "Jane Smith", JANE)  # Only renews her link to the first letter.
+    assert list_emails(copy(office)) == {BOB}
+    erased = {"emails": [BOB], "name": "Erased", "instead": "x@erased.invalid"}
+    db.run(lambda session, _: erase_person(session, person_id="", signed=True, **erased), office.staff)
+    assert list_emails(copy(office)) == {"legal@acme.example"}
+
+
+def test_imported_title_is_shown_on_company_page_and_does_not_pass_to_successor(site, office):
+    office.send(TITLED)
+    acme = office.members["Acme, Inc."]
+    assert acme in site.get(office.staff, "/members?signatory=yes")
+    assert "Head of Rights" in site.get(office.staff, f"/members/{acme}")
+    assert appoint(office, "Bob Ray", JANE).title == ""
+    assert db.fetch(get_company_signers, None)[acme].title == ""
+    table = SignerTable()
+    table.add(TITLED)
+    table.edit({"name-0": "Bob Ray", "title-0": "Head of Rights"})
+    assert table.signers[0].title == ""
+
+
+@pytest.mark.variation
+def test_planned_title_is_stored_and_erased(office):
+    db.run(save_signers, office.staff, letter_id=office.letter.id, signers=TITLED)
+    assert db.read(list_signers, office.staff, letter_id=office.letter.id)[0].title == "Head of Rights"
+    db.run(lambda session, _act: erase_planned_signer(session, [JANE]), office.staff)
+    assert office.column("SELECT title FROM planned_signer") == [""]
+
+
+@pytest.mark.integration
+def test_earlier_title_is_offered_only_after_the_code(app, office):
+    office.send()
+    copy(office).send()
+    before = Visitor(app)
+    unsigned = before.text
+    before.press("Approve and sign", title="Head of Rights", naming="public").enter_code("")
+    copy(office).send()
+    visitor = Visitor(app)
+    assert visitor.text == unsigned
+    assert "Head of Rights" not in visitor.client.get(visitor.link).text
+    visitor.press("Approve and sign", naming="public").enter_code("")
+    assert visitor.page.xpath("//input[@name='title']/@value") == ["Head of Rights"]
+
+
+@pytest.mark.variation
+def test_replaced_signer_stays_the_contact_only_if_staff_entered_it(office_on_each_database):
+    office = office_on_each_database
+    lines = f"Acme, Jane Smith, legal@acme.example\nAozora, Taro Yamada, {YAMADA}"
+    office.send(lines, act=replace(office.staff, at=office.staff.at + timedelta(seconds=1)))
+    for member_id in office.column("SELECT member_id FROM roll_entry"):
+        appoint(office, "Bob Ray", BOB, member_id)
+    contacts = office.column("SELECT contact_email FROM member")
+    assert ("legal@acme.example" in contacts, YAMADA in contacts) == (True, False)
+
+
+@pytest.mark.variation
+def test_title_follows_subject_until_staff_set_one(office):
+    office.edit("Harbour fees", "Dock fees")
+    assert get_campaign(office).title == {"en": "Dock fees"}
+    office.send()
+    office.edit("Dock fees", "Quay fees")
+    assert get_campaign(office).title == {"en": "Dock fees"}
+    office.send(note="New subject.")
+    assert get_campaign(office).title == {"en": "Quay fees"}
+    update_campaign(office, title={"en": "Spring letter"})
+    office.edit("Quay fees", "Pier fees")
+    office.send(note="New subject.")
+    assert get_campaign(office).title == {"en": "Spring letter"}
+
+
+@pytest.mark.variation
+def test_campaign_created_before_its_letter_keeps_its_title(office):
+    earlier = replace(office.staff, at=office.staff.at - timedelta(seconds=1))
+    view = db.run(create_campaign, earlier, addressee={"names": {}}, subject={"en": "Harbour fees"})
+    imported = import_text(LETTER, markdown=True)
+    office.letter = db.run(create_imported_letter, office.staff, campaign_id=view.id, imported=imported)
+    office.edit("Harbour fees", "Dock fees")
+    assert get_campaign(office).title == {"en": "Harbour fees"}
+
+
+@pytest.mark.variation
+def test_draft_discarded_from_status_cannot_be_copied(site, office):
+    assert "Harbour fees · Ministry · " in site.get(office.staff, NEW)
+    status, action = f"/campaigns/{office.letter.campaign_id}/status", f"/drafts/{office.letter.id}/abandon"
+    assert action in site.get(office.staff, status)
+    site.post(office.staff, action, page=status)
+    assert "Harbour fees" not in site.get(office.staff, NEW)
+
+
+@pytest.mark.variation
+def test_back_and_reload_lead_to_the_same_draft(site, office):
+    user = Secretary(site)
+    first = user.start(text=FINISHED, form_id="first", copy="").submit().response.location
+    assert user.client.get(f"{NEW}?form_id=first").location == first
+    assert "Continue with that draft" in user.start(text=FINISHED, form_id="first", copy="").page
+    assert user.submit().response.location == first
+    assert len(office.column("SELECT id FROM letter")) == 2
+
+
+def test_officer_above_a_name_with_typographic_apostrophe_is_not_a_company():
+    text = f"{LETTER}\n\nMary Oak\nChief Executive, Harbour Pilots’ Guild"
+    assert "Mary Oak" not in import_text(text).signatories
+
+
+@pytest.mark.parametrize("names", [{}, {"en": "Port Authority"}])
+def test_options_about_the_recipient_are_copied_only_for_the_same_one(office, names):
+    options = LetterOptions(numbered=True, cites_list=True, recipient_language="ja")
+    update_campaign(office, letter_options=options)
+    values = {"addressee": {"names": names}, "collects_works": False}
+    office.letter = db.run(copy_with_settings, office.staff, letter_id=office.letter.id, **values)
+    assert get_campaign(office).letter_options == (LetterOptions(numbered=True) if names else options)
+
+
+@pytest.mark.variation
+def test_review_warns_only_if_a_replaced_signer_is_typed_again(site, office):
+    office.send()
+    letter_id = copy(office).letter.id
+    path = f"/drafts/{letter_id}/review"
+    appoint(office, "Bob Ray", BOB)
+    assert JANE not in site.get(office.staff, path)
+    db.run(save_signers, office.staff, letter_id=letter_id, signers=TITLED)
+    assert f"({JANE}) is no longer the current signer" in site.get(office.staff, path)
+
+
+@pytest.mark.variation
+def test_retitling_locks_the_campaign_first(office):
+    with record_locks() as saving:
+        office.edit("Harbour fees", "Dock fees")
+    with record_locks() as publishing:
+        publish_working_copy(office.staff, office.letter.id, "First draft.")
+    assert saving[:2] == publishing[:2] == ["campaign", "letter"]

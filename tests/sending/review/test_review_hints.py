@@ -1,0 +1,89 @@
+"""Review shows how the letter will look, points out likely mistakes and offers the last rule."""
+
+import lxml.html
+import pytest
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.permissions import Role
+from portal.drafting.imports.reader import import_text
+from portal.identity.people.service import create_person
+from portal.members.seats.service import add_seat
+from portal.sending.drafts import create_letter
+from tests.signoffs.rounds.review_form import read_review_form
+from tests.support.scenarios.office import LETTER
+from tests.support.sending.mail_server import enter_server
+from tests.support.sending.review_page import open_review, press, site  # noqa: F401 - a fixture
+
+pytestmark = pytest.mark.variation
+
+LOCAL_LINKS = "Members cannot open your links"
+
+
+def start_letter(office, *address):
+    addressee = {"names": {"en": "Ministry"}, "address": {"en": list(address)}}
+    imported = import_text(LETTER, markdown=True)
+    office.letter = db.run(create_letter, office.staff, addressee=addressee, imported=imported)
+
+
+def test_review_points_out_brackets_in_the_address_and_shows_the_list_format(site, office):  # noqa: F811
+    start_letter(office, "1 Quay Street", "[Date] January 2027")
+    page = open_review(site)
+    assert page.count("“[Date] January 2027”: Fill in the placeholder") == 1
+    assert "Company names only · " in page
+    press(site, page, 303, send="1")
+
+
+@pytest.mark.parametrize(("is_named", "offered"), [(False, "unanimity"), (True, "two thirds")])
+def test_new_letter_offers_the_last_rule_unless_it_names_companies(site, office, is_named, offered):  # noqa: F811
+    page = open_review(site)
+    named = {
+        "threshold": "custom",
+        "rule.1.kind": "must_include",
+        "rule.1.members": office.members["Acme, Inc."],
+    }
+    if is_named:
+        page = press(site, page, 200, customize="1")
+    deadline = read_review_form(page)["deadline"][0][:11] + "03:21"
+    press(
+        site,
+        page,
+        303,
+        send="1",
+        deadline=deadline,
+        visibility="names",
+        **(named if is_named else {"threshold": "unanimity"}),
+    )
+    start_letter(office)
+    fields = read_review_form(open_review(site))
+    assert fields["threshold"] == [offered]
+    assert fields["visibility"] == ["names"]
+    assert fields["deadline"] != [deadline]
+
+
+@pytest.mark.variation
+def test_new_letter_needs_as_many_countersignatures_as_the_last(site, office):  # noqa: F811
+    add_officer(office)
+    press(site, open_review(site), 303, send="1", officers_needed="2")
+    start_letter(office)
+    assert read_review_form(open_review(site))["officers_needed"] == ["2"]
+
+
+def add_officer(office):
+    system = system_actor(office.staff.at)
+    person = db.run(create_person, system, email="ono@guild.example", name="Rei Ono", language="en")
+    db.run(add_seat, system, person_id=person.id, member_id=None, roles=[Role.officer], authority="Chair")
+
+
+def test_local_links_are_pointed_out_once_there_is_a_mail_server(app, site, office):  # noqa: F811
+    assert LOCAL_LINKS not in open_review(site)
+    enter_server(app, 25)
+    page = open_review(site)
+    assert LOCAL_LINKS in page
+    assert LOCAL_LINKS in site.get(office.staff, "/members")
+    press(site, page, 303, send="1")
+
+
+def test_review_links_to_exhibits(site, office):  # noqa: F811
+    (path,) = lxml.html.fromstring(open_review(site)).xpath("//a[.='Add exhibits']/@href")
+    assert "Add multiple exhibits" in site.get(office.staff, path)

@@ -1,0 +1,292 @@
+"""Record an emailed answer from the company's row on Status."""
+
+import io
+import re
+from dataclasses import replace
+
+import pytest
+
+from portal import db
+from portal.campaigns.secrets import list_terms
+from portal.sending.signers import read_signer_table
+from portal.signoffs import tally
+from portal.signoffs.signed_works.confirmation import report_unsigned_list
+from portal.signoffs.signed_works.earlier_lists import provide_list
+from portal.signoffs.signed_works.signing_list import parse_titles
+from tests.signoffs.views.browsing import Page
+from tests.support.scenarios.office import LINES
+from tests.support.sending.fixtures import app, office
+from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, letter, read_mail, revise  # noqa: F401 - a fixture
+from tests.support.sending.review_page import site  # noqa: F401 - a fixture
+from tests.support.sending.signatories import list_signatories
+from tests.support.sending.staff_colleague import ACME, KIM, ORLA, add_colleague
+
+__all__ = ["app", "office"]
+
+pytestmark = pytest.mark.integration
+APPROVE, EMAIL = "Record approval and authority to send", "Yes, add us. <b>Jane</b>"
+
+
+@pytest.fixture
+def staff(site, office):  # noqa: F811
+    return site.client(office.staff)
+
+
+def send(office, **changes):
+    signers = [replace(signer, title="Counsel") for signer in read_signer_table(LINES).signers]
+    return office.send(signers, **changes)
+
+
+def find_links(staff, view):
+    status = Page(staff, staff.get(f"/rounds/{view.id}"))
+    return status.html.xpath("//tr[contains(th, $name)]//a[starts-with(., 'Record answer')]/@href", name=ACME)
+
+
+def open_form(staff, view):
+    (path,) = find_links(staff, view)
+    return Page(staff, staff.get(path))
+
+
+def count_visible_words(page):
+    return len(
+        " ".join(page.html.xpath("//main//text()[not(ancestor::details) or ancestor::summary]")).split()
+    )
+
+
+def get_answer(office, view):
+    return db.fetch(tally.get_latest_answers, view.id).get(office.members[ACME])
+
+
+def open_receipt(office, view, page):
+    return page.open(f"/signoffs/{get_answer(office, view).id}")
+
+
+def test_emailed_yes_takes_one_short_form_and_a_colleague_confirms_it(site, office, staff):  # noqa: F811
+    view, colleague = send(office), add_colleague(office)
+    form = open_form(staff, view)
+    assert count_visible_words(form) <= 120
+    assert "Revision 1" in form.text
+    assert len(form.html.xpath("//input[@name='naming'][@required]")) == 3
+    assert [form.value(name) for name in ("name", "office", "naming")] == ["Jane Smith", "Counsel", None]
+    assert "Awaiting confirmation" in form.press(APPROVE, pasted=EMAIL, naming="public").text
+    assert (get_answer(office, view), find_links(staff, view)) == (None, [])
+    assert "already has a pending answer" in form.open(form.path).text
+    assert f'href="/rounds/{view.id}/heard"' in staff.get(f"/rounds/{view.id}").text
+
+    (link,) = re.findall(r"/heard/\w+", read_mail(KIM)[-1])
+    evidence = Page(site.client(colleague), site.client(colleague).get(link))
+    assert EMAIL in evidence.text
+    evidence.press("Confirm answer")
+    answer = get_answer(office, view)
+    assert (answer.consents.naming, answer.consents.corrections) == ("public", False)
+    assert answer.recorded["channel"] == "mail"
+    assert "will be named publicly" in read_mail(JANE)[-1]
+
+
+def test_naming_must_be_chosen(office, staff):
+    view = send(office)
+    page = open_form(staff, view).press(APPROVE, pasted=EMAIL, naming=None)
+    assert (page.status, page.value("pasted").strip()) == (422, EMAIL)
+    assert "Name disclosure : Select what the company agreed to." in page.text
+    page.press(APPROVE, naming="unnamed", pasted=None, files=(io.BytesIO(b"Yes."), "a.eml"))
+    assert get_answer(office, view).consents.naming == "unnamed"
+
+
+def test_listing_must_be_chosen_if_there_is_a_list(letter, staff):  # noqa: F811
+    view = send(letter)
+    add_colleague(letter)
+    form = open_form(staff, view)
+    assert not form.html.xpath("//input[@name='listing'][@required]")
+    upload = form.open(form.html.xpath("//a[.='Add a works list']/@href")[0])
+    upload.press("Upload", file=(io.BytesIO(b"Title\nSun"), "works.csv")).press("Submit this list")
+    form = open_form(staff, view)
+    assert count_visible_words(form) <= 145  # With the list and its checkbox.
+    page = form.press(APPROVE, pasted=EMAIL)
+    assert "Listing of works : Select what the company agreed to." in page.text
+    assert "Listing of works Only the recipients" in page.press(APPROVE, listing="addressee").text
+
+
+def test_time_is_not_offered_once_the_letter_has_changed(office, staff):
+    assert open_form(staff, send(office)).value("at")
+    form = open_form(staff, revise(office))
+    assert not form.value("at")
+    assert "Check that the answer refers to it." in form.text
+
+
+def test_time_is_not_offered_after_a_withdrawal(app, office, staff):
+    view = send(office)
+    open_form(staff, view).press(APPROVE, pasted=EMAIL)
+    Visitor(app).start_session().follow("Withdraw answer").press("Withdraw")
+    assert not open_form(staff, view).value("at")
+
+
+@pytest.mark.parametrize(
+    ("decision", "link", "button"),
+    [
+        ("decline", "Decline", "Record that the company declines"),
+        ("abstain", "Abstain", "Record that the company abstains"),
+        (
+            "approve_with_reservation",
+            "Sign with a reservation",
+            "Record approval with a reservation, and authority to send",
+        ),
+    ],
+)
+def test_other_answers_can_be_recorded_by_telephone(office, staff, decision, link, button):
+    view = send(office)
+    form = open_form(staff, view)
+    form = form.open(form.html.xpath("//main//a[.=$label]/@href", label=link)[0])
+    form.press(button, pasted="Call note.", channel="telephone", reservation="Not the fees.")
+    answer = get_answer(office, view)
+    assert (answer.decision, answer.recorded["channel"]) == (decision, "telephone")
+
+
+def test_company_changes_its_naming_by_signing(app, office, staff):
+    view = send(office)
+    open_form(staff, view).press(APPROVE, pasted=EMAIL, naming="public")
+    assert "sign it while signing is open" in " ".join(read_mail(JANE)[-1].split())
+    Visitor(app).start_session().press("Approve and sign", title="Counsel", naming="unnamed")
+    assert get_answer(office, view).consents.naming == "unnamed"
+
+
+def test_company_keeps_its_name_off_the_letter_after_signing_has_closed(app, site, office, staff):  # noqa: F811
+    view = office.send(f"ACME, Jane Smith, {JANE}\nBoyne, Orla Byrne, {ORLA}", rule="1/2")
+    Visitor(app, ORLA).sign()
+    open_form(staff, view).press(APPROVE, office="Counsel", pasted=EMAIL, naming="public")
+    assert "select “Make our name more private”" in " ".join(read_mail(JANE)[-1].split())
+    jane = Visitor(app)
+    site.post(office.staff, f"/rounds/{view.id}/close", page=f"/rounds/{view.id}")
+    assert office.column("SELECT state FROM round") == ["carried"]
+    assert len(list_signatories(app, office)) == 2
+    jane.start_session().follow("Make our name more private")
+    assert jane.press("Save").status == 422
+    for naming, label in (("addressee", "Named to the recipient only"), ("unnamed", "Counted but not named")):
+        jane.open(f"/rounds/{view.id}/naming").press("Save", naming=naming)
+        assert "A more private choice" in jane.text
+        assert re.search(f"{ACME}.*,{label}", staff.get(f"/campaigns/{view.campaign_id}/board.csv").text)
+    assert "Make our name more private" not in jane.text
+    assert [one["consent"] for one in list_signatories(app, office) if ACME in one["names"].values()] == [
+        "unnamed"
+    ]
+
+
+def test_titles_are_recorded_with_the_answer_or_not_at_all(letter, staff):  # noqa: F811
+    view = send(letter)
+    add_colleague(letter)
+    page = open_form(staff, view).press(APPROVE, naming="public", works_titles="1. Sun\n2. Moon\netc.")
+    assert "Listing of works : Select" in page.text
+    page = page.press(APPROVE, listing="public", shown_lines=None)
+    assert "Check the lines that are left out" in page.text
+    page = page.press(APPROVE)
+    assert "Paste or attach evidence" in page.text
+    assert not letter.column("SELECT id FROM works_submission")
+    for _attempt in range(2):
+        assert page.press(APPROVE, pasted=EMAIL).html.xpath("//main//li/bdi/text()") == ["Sun", "Moon"]
+
+
+def test_request_to_withhold_is_shown_before_any_title_is_recorded(letter, staff):  # noqa: F811
+    view = send(letter)
+    add_colleague(letter)
+    titles = "Sun\nMoon\nPlease do not publish the last one"
+    form = open_form(staff, view)
+    page = form.press(APPROVE, naming="public", listing="public", pasted=EMAIL, works_titles=titles)
+    assert "Tick the titles that may be listed." in page.text
+    assert page.press(APPROVE, keep_line="1").html.xpath("//main//li/bdi/text()") == ["Sun"]
+
+
+def test_titles_extend_a_list_from_staff_unless_the_page_is_stale(app, letter, staff):  # noqa: F811
+    view = send(letter)
+    form, stale = open_form(staff, view), open_form(staff, view)
+    fields = {"pasted": EMAIL, "naming": "public", "listing": "public"}
+    form.press(APPROVE, works_titles="Sun\nMoon", **fields)
+    assert get_answer(letter, view).works == 2
+    page = stale.press(APPROVE, works_titles="Moon\nStar", **fields)
+    assert "list has changed" in page.text
+    page.press(APPROVE)
+    assert get_answer(letter, view).works == 3
+
+
+def test_approved_letter_leads_to_reopening_and_keeps_a_typed_form(app, site, office, staff):  # noqa: F811
+    view = office.send(
+        f"ACME, Jane Smith, {JANE}\nBoyne, Orla Byrne, {ORLA}", rule="1/2", pause_at_deadline=True
+    )
+    Visitor(app, ORLA).sign()
+    form = open_form(staff, view)
+    site.post(office.staff, f"/rounds/{view.id}/close", page=f"/rounds/{view.id}")
+    late = form.press(APPROVE, office="Counsel", pasted=EMAIL, naming="public")
+    assert (late.status, late.value("pasted").strip()) == (422, EMAIL)
+    reopening = form.open(form.path)
+    reopening.path = staff.get(form.path).location  # A browser posts to the URL with its query.
+    assert reopening.press("Reopen signing").path == form.path
+    late.press(APPROVE)
+    assert get_answer(office, view).approves
+
+
+def test_job_title_is_optional_and_corrections_are_asked_in_plain_view(office, staff):
+    view = office.send()
+    form = open_form(staff, view)
+    assert form.html.xpath("//input[@name='typos'][not(ancestor::details)]")
+    assert form.value("typos") is None
+    form.press(APPROVE, pasted=EMAIL, naming="public")
+    assert "Jane Smith answered by email" in open_receipt(office, view, form).text
+    assert "Company representative: Jane Smith\n" in read_mail(JANE)[-1]
+
+
+@pytest.mark.parametrize("by_staff", [False, True])
+def test_yes_with_titles_to_follow_makes_no_listing_choice(app, letter, staff, by_staff):  # noqa: F811
+    view, fields = send(letter), {"pasted": EMAIL, "naming": "public", "typos": "yes"}
+    form = open_form(staff, view)
+    form.press(APPROVE, **fields)
+    assert "Listing of works" not in open_receipt(letter, view, form).text
+    consents = get_answer(letter, view).consents
+    assert (consents.listing, consents.allows_listing, consents.corrections) == (None, False, True)
+    assert "Editorial corrections: allowed" in read_mail(JANE)[-1]
+    if by_staff:
+        (path,) = form.open(f"/rounds/{view.id}").html.xpath("//a[starts-with(., 'Record titles')]/@href")
+        page = form.open(path)
+        assert "earlier choice" not in page.text
+        page.press(APPROVE, works_titles="Sun\nMoon", listing="public", at=form.value("at"), **fields)
+    else:
+        jane = Visitor(app).press("Approve and sign", works_titles="Sun\nMoon", naming="public")
+        assert "allowed less" not in jane.enter_code("Confirm and sign").text
+    answer = get_answer(letter, view)
+    assert (answer.works, answer.consents.listing) == (2, "public")
+
+
+def test_later_silence_keeps_the_choice_to_withhold_works(letter, staff):  # noqa: F811
+    view = send(letter)
+    form = open_form(staff, view)
+    form.press(APPROVE, pasted=EMAIL, listing="withheld", typos="yes")
+    consents = get_answer(letter, view).consents
+    assert (consents.listing, consents.corrections) == ("withheld", True)
+    form.press(APPROVE, pasted=EMAIL, typos=None, key="another-form")
+    consents = get_answer(letter, view).consents
+    assert (consents.listing, consents.corrections) == (None, False)
+    assert "earlier choice Listing of works Nobody" in form.open(form.path).text
+
+
+def test_titles_are_secret_until_a_listing_is_chosen(letter, staff):  # noqa: F811
+    view = send(letter)
+    open_form(staff, view).press(APPROVE, pasted=EMAIL, naming="public")
+    company = {"campaign_id": view.campaign_id, "member_id": letter.members[ACME]}
+    db.run(provide_list, letter.staff, rows=parse_titles("Paper Moon"), **company)
+    secret, _public = db.fetch(list_terms, view.campaign_id)
+    assert [term.text for term in secret] == ["Paper Moon"]
+
+
+def test_list_that_follows_a_yes_leads_to_a_prefilled_form(letter, staff):  # noqa: F811
+    view = send(letter)
+    form = open_form(staff, view)
+    form.press(APPROVE, pasted=EMAIL, naming="addressee", typos="yes")
+    upload = form.open(form.html.xpath("//a[.='Add a works list']/@href")[0])
+    page = upload.press("Upload", file=(io.BytesIO(b"Title\nSun"), "works.csv")).press("Submit this list")
+    assert [page.value(name) for name in ("naming", "typos", "with_list", "listing")] == [
+        "addressee",
+        "yes",
+        "y",
+        None,
+    ]
+    db.run(report_unsigned_list, letter.staff, campaign_id=view.campaign_id, member_id=letter.members[ACME])
+    assert not any("list has changed" in mail for mail in read_mail(JANE))
+    page.press(APPROVE, pasted="Our titles.", listing="addressee", at=form.value("at"))
+    assert get_answer(letter, view).works == 1

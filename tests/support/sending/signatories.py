@@ -1,0 +1,41 @@
+"""Sign through a personal link, and read the signatories."""
+
+import pytest
+
+from portal import db
+from portal.letters.issuance.snapshot import build_reviewed_record
+from portal.signoffs.rounds import freezing
+from tests.support.sending.link_visitor import JANE, Visitor
+from tests.support.sending.sent_rounds import list_rounds
+from tests.support.sessions import restore_step_up
+
+
+@pytest.fixture
+def visit(app):
+    """Return a function that opens the last link sent to an address, in English."""
+
+    def open_link(address=JANE):
+        visitor = Visitor(app, address)
+        with visitor.client.session_transaction() as cookie:
+            cookie["language"] = "en"
+        return visitor.open(visitor.link)
+
+    restore_step_up(app)
+    return open_link
+
+
+def sign(visitor, **fields):
+    return visitor.press("Approve and sign", **{"title": "Counsel"} | fields).enter_code("Confirm and sign")
+
+
+def list_signatories(app, office):
+    def build(session, act, round_id):
+        frozen = freezing.preview_issuance(session, act, round_id=round_id)
+        return build_reviewed_record(session, act, frozen, app.extensions["rensho-house"])[0]
+
+    return db.read(build, office.staff, list_rounds(office)[0].id)["signatories"]["named"]
+
+
+def list_choices(visitor, name, state=""):
+    """Return the values of the inputs called *name*. *state* is an XPath filter such as ``[@checked]``."""
+    return visitor.page.xpath(f"//input[@name='{name}']{state}/@value")
