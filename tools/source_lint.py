@@ -1,15 +1,14 @@
-"""``python -m tools.source_lint``: find committed secrets, and imports of private models and of test modules.
+"""``python -m tools.source_lint``: find committed secrets, and imports of private tables and of test modules.
 
 Prints a ``location: problem`` line for each, and then exits with status 1.
 """
 
+import ast
 import re
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
-
-import grimp
 
 from portal.config.settings import ROOT
 
@@ -23,6 +22,14 @@ _SECRET_PATTERNS: Final = (
     r"""(?i)\b(?:secret_key|password|passphrase|client_secret)["']?\s*[:=]\s*["'][^"'{}<>%$ ]{16,}["']""",
 )
 _TEST_MODULE_IMPORT: Final = re.compile(r"(?m)^ *(?:from|import) tests\b[\w.]*(?:\.| import (?:.*, )?)test_")
+_TABLE_CLASS: Final = re.compile(r"(?m)^class (\w+)\(.*\bBase\b")
+_TABLE_IMPORT_EXCEPTIONS: Final = {
+    "portal/rehearsal/demo_letter.py": {"SignOnLink", "SignOnRequest"},
+    "portal/sending/sign_on/queue.py": {"SignatureRequest", "SignOnRequest"},
+    "portal/sending/sign_on/requests.py": {"SignatureRequest", "SignOnLink", "SignOnRequest"},
+    "portal/sending/sign_on/review.py": {"SignatureRequest", "SignOnRequest"},
+}
+"""The files that may import another package's table classes. The import contracts still apply."""
 
 
 def _holds_secret(path: Path) -> bool:
@@ -38,20 +45,39 @@ def find_secrets(root: Path) -> Iterator[str]:
                 yield f"{path.relative_to(root)}: contains a key, token or password"
 
 
-def find_foreign_model_imports(graph: grimp.ImportGraph) -> Iterator[str]:
-    """Yield a problem for each import of a package's models from outside, which must call its service.
+def _list_private_names(root: Path) -> set[str]:
+    """Return the dotted name of each table class, and of each ``models`` module as a whole."""
+    names = set()
+    for path in root.glob("portal/*/**/models.py"):
+        module = ".".join(path.relative_to(root).with_suffix("").parts)
+        tables = _TABLE_CLASS.findall(path.read_text("utf-8"))
+        names |= {module, *(f"{module}.{table}" for table in tables)}
+    return names
 
-    An import contract's wildcards cannot express "the same package".
+
+def _iter_imported_names(path: Path) -> Iterator[str]:
+    for node in ast.walk(ast.parse(path.read_text("utf-8"))):
+        if isinstance(node, ast.ImportFrom):
+            yield from (f"{node.module}.{alias.name}" for alias in node.names)
+        elif isinstance(node, ast.Import):
+            yield from (alias.name for alias in node.names)
+
+
+def find_foreign_table_imports(root: Path) -> Iterator[str]:
+    """Yield a problem for each import of a table class from outside its package.
+
+    The enums and constants beside it are public. An import contract cannot tell them apart.
     """
-    models = graph.find_matching_modules("portal.*.models")
-    if not models:
+    private_names = _list_private_names(root)
+    if not private_names:
         yield "portal: no models to check"
-    for module in sorted(models):
-        package = module.split(".")[1]
-        allowed = (f"portal.{package}.", "portal.models")
-        for importer in sorted(graph.find_modules_that_directly_import(module)):
-            if not importer.startswith(allowed):
-                yield f"{importer}: imports {module}, which is private to its package"
+    for path in sorted(root.glob("portal/**/*.py")):
+        file = path.relative_to(root)
+        exceptions = _TABLE_IMPORT_EXCEPTIONS.get(file.as_posix(), ())
+        for name in sorted(private_names.intersection(_iter_imported_names(path))):
+            _portal, package, *_modules, imported = name.split(".")
+            if package != file.parts[1] and imported not in exceptions:
+                yield f"{file}: imports {name}, which is private to its package"
 
 
 def find_test_module_imports(root: Path) -> Iterator[str]:
@@ -61,10 +87,9 @@ def find_test_module_imports(root: Path) -> Iterator[str]:
             yield f"{path.relative_to(root)}: imports a test module; move the shared code to tests/support"
 
 
-def main(root: Path = ROOT, graph: grimp.ImportGraph | None = None) -> int:
+def main(root: Path = ROOT) -> int:
     """Print the problems. Return 1 if there are any."""
-    graph = grimp.build_graph("portal", cache_dir=None) if graph is None else graph
-    problems = [*find_secrets(root), *find_foreign_model_imports(graph), *find_test_module_imports(root)]
+    problems = [*find_secrets(root), *find_foreign_table_imports(root), *find_test_module_imports(root)]
     for problem in problems:
         print(problem)
     return int(bool(problems))

@@ -1,20 +1,24 @@
-"""The checks for committed secrets and private models, which ``make check`` runs on the source."""
+"""The checks for committed secrets and private tables, which ``make check`` runs on the source."""
 
 from pathlib import Path
 
-import grimp
 import pytest
 
 from tools import source_lint
 
 
+def write_file(path: Path, text: str) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text, "utf-8")
+
+
 @pytest.fixture
-def graph() -> grimp.ImportGraph:
-    """Return an import graph in which one package's models have only permitted importers."""
-    graph = grimp.ImportGraph()
-    for importer in ("portal.works.lists", "portal.models"):
-        graph.add_import(importer=importer, imported="portal.works.models")
-    return graph
+def root(tmp_path: Path) -> Path:
+    """Return a project without problems, in which two ``models`` modules have tables and an enum."""
+    for folder in ("works", "signoffs/sign_on"):
+        models = "class State(StrEnum): ...\nclass Row(Base): ...\nclass SignOnLink(Base): ..."
+        write_file(tmp_path / "portal" / folder / "models.py", models)
+    return tmp_path
 
 
 @pytest.mark.parametrize(
@@ -26,31 +30,40 @@ def graph() -> grimp.ImportGraph:
         ("a.p12", ""),
     ],
 )
-def test_source_lint_fails_on_private_key_or_password(tmp_path: Path, graph, capsys, name, content) -> None:
-    (tmp_path / "portal").mkdir()
-    (tmp_path / "portal" / name).write_text(content, "utf-8")
-    assert source_lint.main(tmp_path, graph) == 1
+def test_source_lint_fails_on_private_key_or_password(root: Path, capsys, name, content) -> None:
+    write_file(root / "portal" / name, content)
+    assert source_lint.main(root) == 1
     assert capsys.readouterr().out == f"portal/{name}: contains a key, token or password\n"
 
 
-def test_source_lint_allows_model_imports_only_within_their_package(tmp_path: Path, graph, capsys) -> None:
-    graph.add_import(importer="portal.works.exports", imported="portal.works.models")
-    assert source_lint.main(tmp_path, graph) == 0
-    graph.add_import(importer="portal.letters.service", imported="portal.works.models")
-    assert source_lint.main(tmp_path, graph) == 1
-    assert capsys.readouterr().out.startswith("portal.letters.service: imports portal.works.models")
+@pytest.mark.parametrize(
+    ("file", "line", "status"),
+    [
+        ("works/exports.py", "from portal.works.models import Row", 0),
+        ("letters/service.py", "from portal.works.models import State", 0),
+        ("letters/service.py", "from portal.works.models import Row, State", 1),
+        ("letters/service.py", "from portal.signoffs.sign_on.models import Row as Other", 1),
+        ("letters/service.py", "from portal.works import models", 1),
+        ("letters/service.py", "import portal.works.models", 1),
+        ("rehearsal/demo_letter.py", "from portal.signoffs.sign_on.models import SignOnLink", 0),
+        ("rehearsal/demo_letter.py", "from portal.signoffs.sign_on.models import Row", 1),
+    ],
+)
+def test_source_lint_keeps_table_classes_private(root: Path, capsys, file, line, status) -> None:
+    write_file(root / "portal" / file, line)
+    assert source_lint.main(root) == status
+    assert capsys.readouterr().out.count(f"portal/{file}: imports portal.") == status
 
 
 def test_source_lint_fails_when_there_are_no_models(tmp_path: Path, capsys) -> None:
-    assert source_lint.main(tmp_path, grimp.ImportGraph()) == 1
+    assert source_lint.main(tmp_path) == 1
     assert "no models to check" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(
     "line", ["from tests.works.test_views import page", "from tests.works import test_views"]
 )
-def test_source_lint_fails_on_import_from_a_test_module(tmp_path: Path, graph, capsys, line) -> None:
-    (tmp_path / "tests").mkdir()
-    (tmp_path / "tests/test_other.py").write_text(line, "utf-8")
-    assert source_lint.main(tmp_path, graph) == 1
+def test_source_lint_fails_on_import_from_a_test_module(root: Path, capsys, line) -> None:
+    write_file(root / "tests/test_other.py", line)
+    assert source_lint.main(root) == 1
     assert capsys.readouterr().out.startswith("tests/test_other.py: imports a test module")
