@@ -20,14 +20,12 @@ from typing import Final
 
 from rapidfuzz.distance import Indel
 
-from portal.core.patterns import compile_lazily
-
 _MARKS: Final = "\u0300-\u036f\u3099\u309a\ufe00-\ufe0f\U000e0100-\U000e01ef"
 """Accents, voicing marks and variation selectors, which stay attached to the preceding character."""
 _LATIN: Final = rf"[0-9A-Za-zÀ-ɏ][0-9A-Za-zÀ-ɏ{_MARKS}]*"
 _WORD: Final = rf"{_LATIN}(?:['’.,-]{_LATIN})*"  # A word or number, including inner punctuation.
-_TOKEN: Final = compile_lazily(rf"{_WORD}|\s+|.[{_MARKS}]*", re.DOTALL)
-_PHRASE: Final = compile_lazily(
+_TOKEN: Final = re.compile(rf"{_WORD}|\s+|.[{_MARKS}]*", re.DOTALL)
+_PHRASE: Final = re.compile(
     rf"{_WORD}"
     r"|\s+"
     rf"|[々〆ヶ㐀-䶿一-鿿豈-﫿\U00020000-\U0003ffff{_MARKS}]+"
@@ -40,7 +38,7 @@ _PHRASE: Final = compile_lazily(
     rf"|.[{_MARKS}]*",
     re.DOTALL,
 )
-_WIDE: Final = compile_lazily(r"[⺀-鿿豈-﫿\U00020000-\U0003ffff]")
+_WIDE: Final = re.compile(r"[⺀-鿿豈-﫿\U00020000-\U0003ffff]")
 _MAX_FILLER_WEIGHT: Final = 3
 """Maximum weight (see `_weigh_words`) of a word that can count as a filler word."""
 _MIN_FILLER_COUNT: Final = 2

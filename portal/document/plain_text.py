@@ -54,7 +54,6 @@ from typing import Final
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.patterns import compile_lazily
 from portal.document import lists
 from portal.document.blocks import (
     LIST_KINDS,
@@ -78,19 +77,19 @@ from portal.document.document import (
 MAX_SOURCE: Final = 200_000
 """Maximum length of the source in one language, in characters."""
 
-_ID: Final = compile_lazily(r"(?<![ \t])[ \t]*\{#([^{}\s]*)\}[ \t]*$", re.MULTILINE)
-_CLASS: Final = compile_lazily(
+_ID: Final = re.compile(r"(?<![ \t])[ \t]*\{#([^{}\s]*)\}[ \t]*$", re.MULTILINE)
+_CLASS: Final = re.compile(
     r"(?<!\s)\s*\{\.(legend|reference|salutation|closing|enclosure|appendix|demand|list|alpha|roman)\}$"
 )
-_SUBJECT_STYLE: Final = compile_lazily(rf"(?<!\s)\s*\{{\.({'|'.join(SubjectStyle)})\}}$")
+_SUBJECT_STYLE: Final = re.compile(rf"(?<!\s)\s*\{{\.({'|'.join(SubjectStyle)})\}}$")
 _MARKED_KINDS: Final = frozenset({"legend", "reference", "salutation", "closing", "enclosure"})
-_IMAGE: Final = compile_lazily(r"!\[(.*)\]\(image:([0-9a-f]{64}):([0-9a-f]{64}):([0-9]{1,5})x([0-9]{1,5})\)")
-_HEADING: Final = compile_lazily(r"(#{1,6})(?:\s+|$)")
-_ROW: Final = compile_lazily(r"\|.*\|")
-_HEADER_RULE: Final = compile_lazily(r"(?:\|\s*:?-+:?\s*)+\|")
-_CHAR_REFERENCE: Final = compile_lazily(r"&#(38|45|60|91|123|124);")
-_LOOKS_LIKE_SYNTAX: Final = compile_lazily(r"&(?=#\d+;)|<(?=br>)|\{(?=[#.])|\[(?=(?:by|期限)\s*[\d-]{10}\]$)")
-_WIDE: Final = compile_lazily(r"[⺀-鿿豈-﫿＀-￯　-〿\U00020000-\U0003ffff]")
+_IMAGE: Final = re.compile(r"!\[(.*)\]\(image:([0-9a-f]{64}):([0-9a-f]{64}):([0-9]{1,5})x([0-9]{1,5})\)")
+_HEADING: Final = re.compile(r"(#{1,6})(?:\s+|$)")
+_ROW: Final = re.compile(r"\|.*\|")
+_HEADER_RULE: Final = re.compile(r"(?:\|\s*:?-+:?\s*)+\|")
+_CHAR_REFERENCE: Final = re.compile(r"&#(38|45|60|91|123|124);")
+_LOOKS_LIKE_SYNTAX: Final = re.compile(r"&(?=#\d+;)|<(?=br>)|\{(?=[#.])|\[(?=(?:by|期限)\s*[\d-]{10}\]$)")
+_WIDE: Final = re.compile(r"[⺀-鿿豈-﫿＀-￯　-〿\U00020000-\U0003ffff]")
 _CLOSING: Final = "{.closing}"
 _INDENT: Final = "    "
 

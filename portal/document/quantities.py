@@ -17,7 +17,6 @@ from datetime import date
 from typing import Final
 
 from portal.core.i18n.era import ERAS
-from portal.core.patterns import compile_lazily
 
 MONTHS: Final = (
     "january",
@@ -77,7 +76,7 @@ _NUM: Final = r"(?<!\d)(?<!\d[.,])\d[\d,]{0,20}(?:\.\d{1,9})?"
 _PROVISION: Final = r"\d{1,9}[a-z]?(?:-\d{1,9})?(?:\(\w+\))*"
 """A provision number such as 21, 30-4, 29A or 53(1)(d)."""
 _ERA: Final = "|".join(name for name, _ in ERAS)
-_ENGLISH: Final = compile_lazily(
+_ENGLISH: Final = re.compile(
     rf"""
     (?P<day>\d{{1,2}})(?:st|nd|rd|th)?\ (?:of\ )?(?P<month>{_MONTH}),?\ (?P<year>\d{{4}})
     | (?P<month2>{_MONTH})\ (?P<day2>\d{{1,2}})(?:st|nd|rd|th)?,\ (?P<year2>\d{{4}})
@@ -93,7 +92,7 @@ _ENGLISH: Final = compile_lazily(
     """,
     re.VERBOSE | re.IGNORECASE,
 )
-_JAPANESE: Final = compile_lazily(
+_JAPANESE: Final = re.compile(
     rf"""
     (?:(?P<era>{_ERA})(?P<era_year>\d{{1,4}}|元)年|(?P<year>\d{{4}})年|(?P<same>同年|同月))
       (?:(?P<month>\d{{1,2}})月)?(?:(?P<day>\d{{1,2}})日)?
@@ -221,12 +220,12 @@ def _parse_myriads(number: str) -> float:
     return total
 
 
-_KANJI: Final = compile_lazily(
+_KANJI: Final = re.compile(
     r"(?<!\d)[〇零一二三四五六七八九十百千]{1,20}(?=[年月日条項号万億円%週か箇ヶ、・]|パーセント|営業|ドル|ユーロ|ポンド|および|$)"
 )
 
 
-_KANJI_BRANCH: Final = compile_lazily(r"(?<=条の)[一二三四五六七八九十]{1,20}")
+_KANJI_BRANCH: Final = re.compile(r"(?<=条の)[一二三四五六七八九十]{1,20}")
 
 
 def _kanji_to_digits(text: str) -> str:

@@ -10,17 +10,16 @@ from enum import IntEnum
 from typing import Final
 
 from portal.core.i18n.salutations import strip_honorific
-from portal.core.patterns import compile_lazily
 from portal.lib.company_names import get_legal_key
 from portal.lib.readings import suggest_reading
 
-_HONORIFIC: Final = compile_lazily(
+_HONORIFIC: Final = re.compile(
     r"^(?:(?:the|rt|right|hon|honou?rable|mrs?|ms|mx|miss|dr|doctor|prof|professor"
     r"|sir|dame|lord|lady|baron|baroness|rev|reverend|senator|judge|councillor|cllr)[. ]+)+"
 )
 POST_NOMINAL: Final = r"(?-i:M\.?P|M[ES]P|ML[AC]|[KQ]\.?C|JP|[CDKMO]BE|[CDKMO]NZM|OAM|FRS|Ph\.?D|Esq)\b\.?"
 _LINKING_WORDS: Final = frozenset({"and", "for", "of", "the"})
-_KANJI: Final = compile_lazily(r"[\u3400-\u9fff]")
+_KANJI: Final = re.compile(r"[\u3400-\u9fff]")
 
 
 class NameChange(IntEnum):

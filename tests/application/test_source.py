@@ -126,7 +126,8 @@ def test_only_listed_modules_interpolate_unescaped_text_into_regexes() -> None:
     matches = {
         path
         for path, call, name in iter_calls()
-        if (name == "compile_lazily" or (name in functions and ast.unparse(call.func) == f"re.{name}"))
+        if name in functions
+        and ast.unparse(call.func) == f"re.{name}"
         and isinstance(call.args[0], ast.JoinedStr)
         and "re.escape" not in ast.unparse(call.args[0])
     }

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
-from portal.core.patterns import compile_lazily
 from portal.document.blocks import split_at_signature
 from portal.document.document import BlockKind, Section, document_from_json
 from portal.document.inline import to_plain_text
@@ -18,11 +18,11 @@ _SHORT_EXTRACT: Final = {"facts": None, "finding": 1, "law": 2, "frame": 2}
 """How many blocks are quoted from each section of a template letter. None means all."""
 _LEGAL_SECTIONS: Final = ("law", "frame")
 """The id prefixes of the legal position in each jurisdiction, and of the rebuttals."""
-_GREETING: Final = compile_lazily(
+_GREETING: Final = re.compile(
     r"^(?:[^。]*(?:時下|の候|[ご御](?:清栄|清祥|盛栄|隆盛|高配)|平素)[^。]*(?:上げ|あげ|存じ|ござい)ます。\s*)+"
 )
 """The courtesies with which a Japanese letter starts."""
-_ASIDES: Final = compile_lazily(
+_ASIDES: Final = re.compile(
     r"(?: Please let us know if we are mistaken\.|誤りがございましたら、お知らせください。"
     r"| If you dispute any of these facts, [^.]*\.|これらの事実を争われる場合には、[^。]*。"
     r"|(?:^|(?<=\.) )Please (?:reply|respond)(?: in writing)? by [^.]*\."
@@ -31,15 +31,13 @@ _ASIDES: Final = compile_lazily(
     r"|^証拠は、[^。]*。なお、事例はこれらに限られません。)$"
 )
 """What only the recipient needs: an invitation to correct a fact, a reply date, a pointer to the annex."""
-_LEAD_IN: Final = compile_lazily(
+_LEAD_IN: Final = re.compile(
     r"(?:[:：]|\b(?:as follows|the following(?! (?:day|week|month|year))[^.]{0,80}|below)\."
     r"|(?:下記|(?<![\d一-鿿％%])(?:以下|次)の(?:とおり|通り|よう|各|[\d一二三四五六七八九]|事項|点|理由|措置|対応|要[望請求]))"
     r"(?:[^。]|。[）)』])*。?)$"
 )
 """The end of a sentence that announces what comes next, such as a list of demands."""
-_EARLIER_SENTENCES: Final = compile_lazily(
-    r".*(?:。(?=[^）)』])|\b(?:[a-z]{2,}|\w{5,}|\d+)[.?!]’?(?= [A-Z]))"
-)
+_EARLIER_SENTENCES: Final = re.compile(r".*(?:。(?=[^）)』])|\b(?:[a-z]{2,}|\w{5,}|\d+)[.?!]’?(?= [A-Z]))")
 """All but a paragraph's last sentence. An abbreviation such as "Inc." does not end one."""
 _NESTED_QUOTES: Final = str.maketrans("「」“”", "『』‘’")
 

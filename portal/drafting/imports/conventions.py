@@ -9,11 +9,8 @@ import re
 import unicodedata
 from typing import Final
 
-from portal.core.patterns import compile_lazily
-
 
 def _compile(pattern: str) -> re.Pattern[str]:
-    # Not `compile_lazily`: callers may pass a public pattern to `re`'s functions.
     return re.compile(pattern, re.IGNORECASE)
 
 
@@ -141,7 +138,7 @@ CLOSING_HINT: Final = _compile(r",(?! (?:[bn]v|a[bgs]|sa|sarl|oy)\b)|\b(?:mihi|h
 _LOWERCASE: Final = r"(?<!\S)(?!(?:of|and|for|the|on|in|de|des|du|la|der|für|und)\b)[a-zа-я]"
 _MEMO_LABEL: Final = r"(?:To|From|CC|[Cc]c|Date|R[Ee]|Subject): "
 _NUMBER_AND_DATE: Final = _compile(rf"({_FILE_NUMBER}|(?:our )?ref\b[.: ]*(?:no[.: ]+)?\S+)\s+(dated? ?:.+)")
-_RUN_IN_FORMULA: Final = compile_lazily(
+_RUN_IN_FORMULA: Final = re.compile(
     r"^(?:拝啓|謹啓|前略|冠省)(?:、|(?=\s))|。(?=\s*(?:敬\s?具|謹白|敬白|草々|以\s?上)$)"
     rf"|^(?i:{_CLOSING_PHRASE}),(?= [A-Z]\w.{{0,150}}$)"
     rf"(?!.*{_LOWERCASE}.*[.:;?!]\W?$|(?:.*?{_LOWERCASE}){{3}})",
@@ -236,11 +233,11 @@ CONTACT: Final = _compile(
 )
 """Part of a postal address, an email address, a telephone number or a URL."""
 
-_NAME_SERIES: Final = compile_lazily(
+_NAME_SERIES: Final = re.compile(
     r"(?:[^、;。]{2,80}(?<![はがをにでてしりも])[、;]){2,}[^、;。]{2,80}(?<![すとるい])"
 )
 _MIN_SENTENCE_WORDS: Final = 7
-_SPACED: Final = compile_lazily(r"(?:[ぁ-鿿]\s+)+[ぁ-鿿]")
+_SPACED: Final = re.compile(r"(?:[ぁ-鿿]\s+)+[ぁ-鿿]")
 
 
 def close_up(text: str) -> str:

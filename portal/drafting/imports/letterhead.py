@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from itertools import groupby, pairwise, takewhile
 from typing import Final
 
-from portal.core.patterns import compile_lazily
 from portal.document.document import BlockKind
 from portal.drafting.imports import conventions
 from portal.drafting.imports.parts import REPLACED_PARTS, Part, match_head_line
@@ -16,42 +15,42 @@ from portal.drafting.imports.passages import Passage
 from portal.drafting.imports.spacing import fold_line
 from portal.drafting.imports.titles import list_joined_lines
 
-_NAME_AFFIX: Final = compile_lazily(
+_NAME_AFFIX: Final = re.compile(
     r"(?i)^(?:from ?: ?)?(?:the |\S{2,8}法人)?|\(.{1,12}\)|\b(?:inc|incorporated|ltd|limited|e\.v)\W*$"
 )
 """What two spellings of one name may differ in: a label, an article, an abbreviation or a legal form."""
 _MISTAKEN_PARTS: Final = frozenset({Part.letterhead, Part.subject, Part.reference, Part.recipient, Part.body})
 """The parts that a guess may give to the association's name."""
-_DETAIL_SEPARATOR: Final = compile_lazily(
+_DETAIL_SEPARATOR: Final = re.compile(
     r"(?i)[\n\t|｜·•]|(?:\b(?:e-?mail|web(?:site)?)\W+)?(?<!\S)\S*(?:@|https?:|www\.)\S*"
     r"|(?:\b(?:tel|(?:tele)?phone|fax|page)|電話(?:番号)?)\W{0,4}\d[^\n\t|｜·•]*|[+(]*(?:\d[ ().-]{0,2}){10,}"
     r"|(?:\b(?:registered|charity|company|vat|abn)\b|法人番号|登録番号)[^\d\n\t|｜·•,:]*:? ?\d[\d ]{4,}"
 )
 """What lies between the lines of an address: punctuation, contact details and registration numbers."""
-_STREET: Final = compile_lazily(
+_STREET: Final = re.compile(
     r"^\d+\w?(?:[-–/]\d+)?,? [A-Z]|\b(?:Street|Road|Avenue|Lane|Square|House|Building)$"
     r"|(?i:\d.* (?:street|st|road|rd|avenue|ave|lane|floor|rue|boulevard)\b|^(?:rue|avenue|via|calle) .*\d"
     r"|\b(?:suite|unit|level|floor|box|bag|postfach) \d|(?:stra(?:ß|ss)e|str\.|weg|platz|straat|laan) \d)"
 )
-_POSTCODE: Final = compile_lazily(
+_POSTCODE: Final = re.compile(
     r"\b(?:[A-Z]{1,2}\d\w? ?\d[A-Z]{2}|[A-Z]\d[A-Z] ?\d[A-Z]\d|[A-Z]\.?[A-Z]{1,2}\.?,? +\d{4,5}(?:-\d{4})?)\b"
     r"|(?<=[,\n]) ?(?:[A-Z]{1,2}-)?\d{4,5} [A-Z][^,\n]*"
     r"|(?<=[,\n]) ?(?!Since|Founded|Est|Copyright)(?:[A-Z][a-z]+,? ){1,3}\d{4,6}(?:-\d{4})?(?=[,\n]|$)"
 )
 """A postcode, with the town if that follows it."""
-_JAPANESE_ADDRESS: Final = compile_lazily(
+_JAPANESE_ADDRESS: Final = re.compile(
     r"(?:(?:〒 ?\d{3}\W?|\b\d{3}[-－])\d{4}\s*)?[^\s:：]*[都道府県市区町村][^\n]*?"
     r"(?:\d+[-－−‐ー番]|[\d一二三四五六七八九十]丁目)\S*"
     r"(?:\s(?:\S+ )?\S*(?:ビル|会館|タワー|\d[階FＦ]|号室)\S*)*"
 )
 """From the postcode to the building and floor."""
-_CONTACT_WORDS: Final = compile_lazily(
+_CONTACT_WORDS: Final = re.compile(
     r"(?i)\S*(?:@|https?:|www\.)\S*|(?:\b(?:e-?mail|web(?:site)?|url|tel|(?:tele)?phone|fax|mobile|address"
     r"|[tefmpw])\b|電話(?:番号)?|メール|住所|所在地)\.? ?:?"
 )
 """Email and web addresses, and the labels that a letterhead gives to its details."""
-_WEBSITE_OR_PHONE: Final = compile_lazily(r"(?i)https?:|www\.|\b(?:tel|(?:tele)?phone)\b")
-_NOTE_WORDING: Final = compile_lazily(
+_WEBSITE_OR_PHONE: Final = re.compile(r"(?i)https?:|www\.|\b(?:tel|(?:tele)?phone)\b")
+_NOTE_WORDING: Final = re.compile(
     r"(?i):|^(?:to|attn|attention|fao)\b|\b(?:only|via|docket)\b|[a-z]-\d{4}-|宛|送[付信]"
 )
 

@@ -15,7 +15,6 @@ from itertools import dropwhile, pairwise, takewhile
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.patterns import compile_lazily
 from portal.document.blocks import Heading
 from portal.document.document import BlockKind
 from portal.drafting.imports import conventions
@@ -69,19 +68,17 @@ PART_LABELS: Final[Mapping[Part, LazyMessage]] = {
     Part.signatories: msg("Typed signatories"),
 }
 
-_DOCKET_NUMBER: Final = compile_lazily(r"[A-Z]{2}[-–]\d")
+_DOCKET_NUMBER: Final = re.compile(r"[A-Z]{2}[-–]\d")
 _MONTH_NAME: Final = (
     "(?:January|February|March|April|May|June|July|August|September|October|November|December)"
 )
-_BARE_DATE: Final = compile_lazily(
+_BARE_DATE: Final = re.compile(
     rf"(?:\d\d?(?:st|nd|rd|th)? {_MONTH_NAME}|{_MONTH_NAME} \d\d?(?:st|nd|rd|th)?)(?:,? \d{{4}})?"
     r"|[\d一二三四五六七八九十]{1,2} ?月 ?[\d一二三四五六七八九十吉]{1,3} ?日(?: ?\(.\))?"
 )
 """Stricter than `conventions.DATE`, because neither a year nor its position has to confirm it."""
-_SHORT_PHRASE: Final = compile_lazily(r"[^\d:ぁ-鿿]{2,50}")
-JAPANESE_PERSON: Final = compile_lazily(
-    r"(?P<office>\S+(?:長|[知理幹]事|世話人) )?[一-鿿々]{1,3} [ぁ-鿿々]{1,3}"
-)
+_SHORT_PHRASE: Final = re.compile(r"[^\d:ぁ-鿿]{2,50}")
+JAPANESE_PERSON: Final = re.compile(r"(?P<office>\S+(?:長|[知理幹]事|世話人) )?[一-鿿々]{1,3} [ぁ-鿿々]{1,3}")
 _HEAD_PATTERNS: Final = (
     (conventions.SUBJECT_LABEL, Part.subject),
     (conventions.DATE, Part.date),

@@ -7,13 +7,12 @@ from collections.abc import Sequence
 from itertools import takewhile
 from typing import Final
 
-from portal.core.patterns import compile_lazily
 from portal.document.document import Section
 from portal.document.inline import to_plain_text
 from portal.drafting.imports import conventions
 from portal.lib.pdf.uploads.service import UNPRINTED_MARK
 
-_ORGANIZATION_NAME: Final = compile_lazily(
+_ORGANIZATION_NAME: Final = re.compile(
     r"株式会社(?!株式)\w{2}"
     r"|(?:[^\s,]{1,8},? ?)??(?!法人)"
     rf"(?:(?:{conventions.ORGANIZATION.pattern})[., ]*(?:(?:of|for) (?:\w+, )?)?)+",
@@ -23,7 +22,7 @@ _ORGANIZATION_NAME: Final = compile_lazily(
 
 "Co., Ltd.", "Guild of Ports, Inc." and 一般社団法人…協会 count once.
 """
-_ENDORSEMENT: Final = compile_lazily(
+_ENDORSEMENT: Final = re.compile(
     r"\b(?:endorsed|signed) by(?: the following[\w ]{0,40})?:"
     r"|\b(?:endors(?:e|ed|ing)|sign(?:ed)?) (?:this|these) \w+(?::|\.?$|(?= 1\.))"
     r"|^(?:\w+ )?endorse(?:ments|rs|d by)(?::|$)",

@@ -11,7 +11,6 @@ from itertools import pairwise, takewhile
 from statistics import median_high
 from typing import Final
 
-from portal.core.patterns import compile_lazily
 from portal.document.lists import normalize_marker, parse_marker
 from portal.drafting.imports import conventions
 from portal.drafting.imports.losses import Body, Loss
@@ -22,31 +21,31 @@ _MIN_PAGE_LINES: Final = 10
 _MAX_HEADER_LINES: Final = 4
 _MAX_NOTE_LINES: Final = 12
 
-_PAGE_LABEL: Final = compile_lazily(
+_PAGE_LABEL: Final = re.compile(
     r"(?i:page) \d{1,3}|(?:.{0,60} )?Page \d{1,3} ?(?:of|/) ?\d{1,3}|[-–—−―] ?\d{1,3} ?[-–—−―]"
     r"|(?:\S{1,20} )?\d{1,3} ?/ ?\d{1,3} ?(?:ページ|頁)"
 )
-_BARE_NUMBER: Final = compile_lazily(r"(\d{1,3})(?: ?(?:/|of) ?\d{1,3}| ?ページ| ?頁)?")
-_SENTENCE_END: Final = compile_lazily(r"(?:[.?!:;。．？！：][\"'”’)）」』*†‡※]*|[a-z”)]\.\d\d?)[⁰¹²³⁴-⁹]*$")
-_JAPANESE: Final = compile_lazily(r"[、-鿿！-｠]")
-_JAPANESE_PROSE: Final = compile_lazily(r"[ぁ-ん][、，。]")
-_MARKUP: Final = compile_lazily(r"\s*(?:[|>]|#+ |[-=*_`~]{3}|\[[^\]]+\]:)")
-_LONE_MARKER: Final = compile_lazily(r"•|\d\d?\.|\(\w\)")
-_SYMBOL_BULLET: Final = compile_lazily(r"(?m)^([ \t\f]*)[\uf06c\uf06e\uf075\uf076\uf0a7\uf0b7\uf0d8][ \t]*")
+_BARE_NUMBER: Final = re.compile(r"(\d{1,3})(?: ?(?:/|of) ?\d{1,3}| ?ページ| ?頁)?")
+_SENTENCE_END: Final = re.compile(r"(?:[.?!:;。．？！：][\"'”’)）」』*†‡※]*|[a-z”)]\.\d\d?)[⁰¹²³⁴-⁹]*$")
+_JAPANESE: Final = re.compile(r"[、-鿿！-｠]")
+_JAPANESE_PROSE: Final = re.compile(r"[ぁ-ん][、，。]")
+_MARKUP: Final = re.compile(r"\s*(?:[|>]|#+ |[-=*_`~]{3}|\[[^\]]+\]:)")
+_LONE_MARKER: Final = re.compile(r"•|\d\d?\.|\(\w\)")
+_SYMBOL_BULLET: Final = re.compile(r"(?m)^([ \t\f]*)[\uf06c\uf06e\uf075\uf076\uf0a7\uf0b7\uf0d8][ \t]*")
 """Word's bullets in the Symbol and Wingdings fonts."""
-_STACKED_BULLETS: Final = compile_lazily(r"(?m)^(\f?) *•(?:[ \n]+•)+ *$(?=\s*(.*))")
-_NOTE_MARK: Final = compile_lazily(
+_STACKED_BULLETS: Final = re.compile(r"(?m)^(\f?) *•(?:[ \n]+•)+ *$(?=\s*(.*))")
+_NOTE_MARK: Final = re.compile(
     r"(?:[a-z]{3}|(?:[^\W\d]{3}|\d{4}|\))[.,;:]|\S[\"”’)] ?|[a-z]{4}[.,] |[。」])"
     r"(\d\d?)(?=[.,;]?(?:\s|$)|[、。])"
     r"|(?<=\S)([⁰¹²³⁴-⁹]+)|(?<=\S)[※注](\d\d?)"
 )
-_NOTE_START: Final = compile_lazily(r"[※注]?(\d\d?)(?:$| (?=http|www|[^a-z])(?=.*[./。]|.{60}))")
-_SYMBOL_MARK: Final = compile_lazily(
+_NOTE_START: Final = re.compile(r"[※注]?(\d\d?)(?:$| (?=http|www|[^a-z])(?=.*[./。]|.{60}))")
+_SYMBOL_MARK: Final = re.compile(
     r"(?<=.)[†‡※]|(?:(?<=[^\s\d*])|(?<=\d{4}))\*{1,3}(?=\d?(?:[\s.,;:)、。」ぁ-ん]|$))|(?<=[。」])\*{1,3}"
 )
-_SYMBOL_NOTE: Final = compile_lazily(r"\(?([†‡※]|\*{1,3}) ?[^\s*]")
-_EMPHASIS: Final = compile_lazily(r"(?<![^\s(])(\*{1,3})[^\s*)][^*]*(?<!\s)\1|\*\*[^\s*]+\*\*")
-_BLOCK_START: Final = compile_lazily(r"[\u3000•●○■◆▪◦※]|\d+(?:\.\d+)+\.? [A-Z]|[記\d]$")
+_SYMBOL_NOTE: Final = re.compile(r"\(?([†‡※]|\*{1,3}) ?[^\s*]")
+_EMPHASIS: Final = re.compile(r"(?<![^\s(])(\*{1,3})[^\s*)][^*]*(?<!\s)\1|\*\*[^\s*]+\*\*")
+_BLOCK_START: Final = re.compile(r"[\u3000•●○■◆▪◦※]|\d+(?:\.\d+)+\.? [A-Z]|[記\d]$")
 
 
 def find_broken_lines(lines: Sequence[str]) -> list[str]:

@@ -9,7 +9,6 @@ import re
 from html import unescape
 from typing import Any, Final
 
-from portal.core.patterns import compile_lazily
 from portal.drafting.docx.body import STYLE_IDS
 from portal.drafting.docx.formatting import WordFormatting, find_child, get_font_name, get_val_attribute
 from portal.drafting.docx.forms import read_stored_text
@@ -27,22 +26,20 @@ _MARKUP: Final = r"""
     |\[\^[^\]\s]{1,40}\]:?|\]\((?:[^()\n]|\([^()\n]*\)){0,2000}\)|\^?\[|\]  # Footnotes and links
     |<br\ ?/?>|\{[\#.][^{}\s]*\}|<(?=[\w.+-]+[:@])|(?<=[\w/])>
 """
-_PLAIN_MARKUP: Final = compile_lazily(_MARKUP, re.VERBOSE | re.MULTILINE | re.IGNORECASE)
-_MARKDOWN_MARKUP: Final = compile_lazily(
+_PLAIN_MARKUP: Final = re.compile(_MARKUP, re.VERBOSE | re.MULTILINE | re.IGNORECASE)
+_MARKDOWN_MARKUP: Final = re.compile(
     r"^\[[^\]^\n]+\]:[ \t]*<?\w+:.*|\]\[(?!\^)[^\[\]\n]*\]|\\(?![^\W_])|`|^[ \t]*\d{1,3}[.)](?=\s)|"
     + _MARKUP,
     _PLAIN_MARKUP.flags,
 )
-_LINK_LABEL: Final = compile_lazily(
-    r"(?<=\])\[([^\[\]^\n]+)\]|^\[([^\[\]^\n]+)\]:[ \t]*<?\w+:\S+", re.MULTILINE
-)
+_LINK_LABEL: Final = re.compile(r"(?<=\])\[([^\[\]^\n]+)\]|^\[([^\[\]^\n]+)\]:[ \t]*<?\w+:\S+", re.MULTILINE)
 """The label of a reference link, or its definition."""
 _MAX_CITATIONS: Final = 20
 _WORD_UNSEEN: Final = frozenset({"del", "moveFrom", "pPr", "rPr", "sdtPr", "Fallback"})
 _WORD_DELETED: Final = {"tr": ("trPr", "del"), "tc": ("tcPr", "cellDel")}
 _WORD_CHARACTERS: Final = {"p": "\n", "br": "\n", "cr": "\n", "tab": " ", "ptab": " ", "noBreakHyphen": "-"}
 _HTML_UNSEEN: Final = frozenset({"head", "script", "style", "template", "title", "xml", "rp", "svg"})
-_HTML_BLOCK: Final = compile_lazily("p|div|br|li|t[dh]|d[dt]|h[1-6r]|blockquote")
+_HTML_BLOCK: Final = re.compile("p|div|br|li|t[dh]|d[dt]|h[1-6r]|blockquote")
 
 
 def scan_text(text: str, *, markdown: bool) -> SourceText:

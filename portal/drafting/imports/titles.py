@@ -7,23 +7,22 @@ from collections.abc import Sequence
 from itertools import pairwise, takewhile
 from typing import Final
 
-from portal.core.patterns import compile_lazily
 from portal.drafting.imports import conventions
 from portal.drafting.imports.parts import Part, match_head_line
 from portal.drafting.imports.passages import Passage
 
 _MIN_WORDS: Final = 4
-_TITLE_WORDING: Final = compile_lazily(r"[“\"「『]|\w: \w|[ァ-鿿](?:[がをにへは]|の.{4})")
+_TITLE_WORDING: Final = re.compile(r"[“\"「『]|\w: \w|[ァ-鿿](?:[がをにへは]|の.{4})")
 """Quotation marks, a colon or a Japanese particle, which names seldom have."""
-_NAME: Final = compile_lazily(
+_NAME: Final = re.compile(
     rf"(?:{conventions.SENDER.pattern}|会|一同)\.?$|^(?:\w+ )?by\b"
     r"|^(?:\S+ ){0,2}(?:office|department|ministry|committee|university) (?:of|for|on)\b",
     re.IGNORECASE,
 )
-_OPEN_END: Final = compile_lazily(
+_OPEN_END: Final = re.compile(
     rf"(?:{conventions.OPEN_ENDING}|&|および|及び|に[関対]する|による|[ァ-鿿][とのが])$"
 )
-_OPEN_START: Final = compile_lazily(
+_OPEN_START: Final = re.compile(
     r"(?:on|and|AND|with|regarding)\b|&|および|及び|(?:[とのがは]|に[関対]する|による)(?![ぁ-ん])"
 )
 

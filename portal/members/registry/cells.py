@@ -10,7 +10,6 @@ from itertools import pairwise
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.patterns import compile_lazily
 from portal.identity.people.email_addresses import get_email_error
 from portal.lib.company_names import is_legal_form
 from portal.members.registry.validation import (
@@ -45,11 +44,9 @@ _KINDS: Final = {
         r"|(業界|任意)?団体|協会|(協同)?組合|連盟|(一般|公益)?社団法人"
     ),
 }
-_WEIGHT: Final = compile_lazily(
-    r"([0-9]{1,7}|[1-9][0-9]{0,2}(?:,[0-9]{3}){1,2})(?:\.00?)? ?(?:口|票|個|votes?)?"
-)
-_KANA: Final = compile_lazily(r"[\u3041-\u30fa\uff66-\uff9f㈱㈲]")
-_KANJI: Final = compile_lazily(r"[\u3400-\u9fff]")
+_WEIGHT: Final = re.compile(r"([0-9]{1,7}|[1-9][0-9]{0,2}(?:,[0-9]{3}){1,2})(?:\.00?)? ?(?:口|票|個|votes?)?")
+_KANA: Final = re.compile(r"[\u3041-\u30fa\uff66-\uff9f㈱㈲]")
+_KANJI: Final = re.compile(r"[\u3400-\u9fff]")
 
 
 @dataclass

@@ -9,26 +9,25 @@ from typing import Any, Final
 
 from portal.core.i18n.salutations import strip_honorific
 from portal.core.letter.recipient_lines import list_recipient_blocks
-from portal.core.patterns import compile_lazily
 from portal.drafting.imports.addressees import PUBLIC_BODY
 from portal.drafting.imports.conventions import ADDRESSED, JOB_TITLE, ORGANIZATION
 from portal.lib.name_changes import POST_NOMINAL, NameChange, compare_spellings, split_name
 
-_OTHER_TITLE: Final = compile_lazily(
+_OTHER_TITLE: Final = re.compile(
     r"\b(?:minister|commissioner|mayor|editor|publisher|registrar|clerk|governor|ambassador|principal"
     r"|lead|advis[eo]r|assistant|coordinator|administrator|attorney|solicitor|owner|[es]?vp|c[fil]o)\b"
     r"|大臣|長官|[部課局室係集]長|担当|主任",
     re.IGNORECASE,
 )
-_PERSONAL_NAME: Final = compile_lazily(r"(?!The )[A-Z][\w.’'-]*(?: [A-Z][\w.’'-]*){1,2}")
-_FORWARDING: Final = compile_lazily(r"\bc/o\b|\bcare of\b|気付|様方", re.IGNORECASE)
-_SEPARATOR: Final = compile_lazily(
+_PERSONAL_NAME: Final = re.compile(r"(?!The )[A-Z][\w.’'-]*(?: [A-Z][\w.’'-]*){1,2}")
+_FORWARDING: Final = re.compile(r"\bc/o\b|\bcare of\b|気付|様方", re.IGNORECASE)
+_SEPARATOR: Final = re.compile(
     rf", (?!(?:inc|incorporated|ltd|limited|llc)\b|{POST_NOMINAL})| at ", re.IGNORECASE
 )
 _UNIT: Final = (
     r"(?:(?:level|floor|suite|ste|unit|room|flat|building|block)\.? #?[a-z]?\d[\w-]*|(?:\d+\w*|ground) floor)"
 )
-_STREET: Final = compile_lazily(
+_STREET: Final = re.compile(
     rf"^(?:{_UNIT} )?\d[\w/–-]*,? (?:\S+ ){{0,4}}(?:street|st|road|rd|avenue|ave|lane|ln|drive|dr|way"
     r"|boulevard|blvd|place|pl|square|sq|court|terrace|crescent|close|row|quay|wharf|parade|parkway|pkwy|hwy"
     r"|highway|loop|plaza|circle|gardens|park|hill|walk|mews|gate|broadway|strand|embankment|rue|quai)\b"
@@ -38,12 +37,12 @@ _STREET: Final = compile_lazily(
     r"|^(?:〒? ?\d{3}[-－]\d{4} ?)?\S+[市区町村郡]\S*?(?:\d+[-－−ー番]|丁目)",
     re.IGNORECASE,
 )
-_POSTAL_DETAIL: Final = compile_lazily(
+_POSTAL_DETAIL: Final = re.compile(
     rf"^{_UNIT}$|^[\d\W]+$|\b\d{{5}}\b|\d{{3}}[-－]\d{{4}}|\b[a-z]{{1,2}}\d\w? \d[a-z]{{2}}\b"
     r"|(?:ビル|\d ?[階F]|号室)$|^\w{2,3}[都道府県](?:\w+[市区町村])?$",
     re.IGNORECASE,
 )
-_JAPANESE: Final = compile_lazily(r"[\u3040-\u9fff]")
+_JAPANESE: Final = re.compile(r"[\u3040-\u9fff]")
 
 
 def compare_recipients(before: Mapping[str, Any], after: Mapping[str, Any]) -> NameChange:

@@ -7,19 +7,18 @@ import unicodedata
 from collections.abc import Sequence
 from typing import Final
 
-from portal.core.patterns import compile_lazily
 from portal.works.formats.confidential_remarks import says_confidential
 
 MAX_TYPED_LINES: Final = 2_000
 _MAX_TYPED_CHARACTERS: Final = 100_000
 
 # An ASCII marker needs a space after it, unlike "1.5 Degrees" or "-30-", unless non-ASCII text follows.
-_LIST_MARKER: Final = compile_lazily(
+_LIST_MARKER: Final = re.compile(
     r"(?:[(（]?(?P<number>\d{1,5})(?:[.)](?![!-~])|[．）、](?!\d)|\t)|[-*–](?=\s)|[•・●◦▪·\uf0b7①-⑳])\s*(?=\S)"
 )
 _MAX_NUMBERING_GAP: Final = 100
 _QUOTED: Final = r'(?:「[^「」]+」|『[^『』]+』|｢[^｢｣]+｣|《[^《》]+》|“[^“”]+”|"[^"]+")'
-_QUOTED_TITLES: Final = compile_lazily(rf"(?:{_QUOTED}[\s、､,，;；・/／。]*)+")
+_QUOTED_TITLES: Final = re.compile(rf"(?:{_QUOTED}[\s、､,，;；・/／。]*)+")
 
 _WORKS: Final = r"(?:titles|works|films|books|songs|publications|catalog(?:ue)?|repertoire)"
 _PLACEHOLDER: Final = (
@@ -67,15 +66,15 @@ _SEVERAL_WORKS: Final = (
 _PLACEHOLDER_WITH_NOTE: Final = (
     rf"(?=\w)(?!no(?:\. ?\d|-\w|, no,))(?:{_PLACEHOLDER})(?:です)? ?[-‐–—―,;:.!?/(、。].+"
 )
-_NOT_A_TITLE: Final = compile_lazily(
+_NOT_A_TITLE: Final = re.compile(
     f"{_PLACEHOLDER}|{_PLACEHOLDER_WITH_NOTE}|{_HEADING}|{_NOTE}|{_COURTESY}|{_EARLIER_LIST}|{_SEVERAL_WORKS}"
 )
-_EMPTY_LINE: Final = compile_lazily(f"{_PLACEHOLDER}|{_HEADING}")
-_CONTACT_DETAILS: Final = compile_lazily(r"\w@[\w-]+\.[a-z]{2}|(?<!\d)(?:\+|0)\d(?:[ ()-]{0,2}\d){8}")
+_EMPTY_LINE: Final = re.compile(f"{_PLACEHOLDER}|{_HEADING}")
+_CONTACT_DETAILS: Final = re.compile(r"\w@[\w-]+\.[a-z]{2}|(?<!\d)(?:\+|0)\d(?:[ ()-]{0,2}\d){8}")
 
 # Titles can be sentences too, so a remark needs both the form of a sentence and a word of correspondence.
 _MIN_SENTENCE_WORDS: Final = 4
-_CORRESPONDENCE: Final = compile_lazily(
+_CORRESPONDENCE: Final = re.compile(
     r"\b(?:please|kindly|sorry|thanks?|we|our|us|you|your|i|let me know|do not|don['’]t|not sure"
     rf"|{_WORKS}|title|list(?:s|ed)?|spreadsheet|isbns?|rights|ones|others|the rest"
     r"|(?:this|that|first|last) one"
@@ -85,16 +84,16 @@ _CORRESPONDENCE: Final = compile_lazily(
     r"|作品|著作|タイトル|リスト|一覧|残り|上記|下記|(?:他|ほか)に[もは]|担当|権利|対象|[他御貴]社|公開|公表|掲載|出版|絶版"
     r"|送付|提出|連絡|確認|追加|削除|後日|来[週月]|次第|(?:くだ|下)さい"
 )
-_POLITE_ENDING: Final = compile_lazily(
+_POLITE_ENDING: Final = re.compile(
     r"(?:ま(?:す|せん|した)|で(?:す|した|しょう)|ください|下さい)[かが]?[?!]?$"
 )
 
-_SEPARATOR: Final = compile_lazily(r"[()\[\]【】〔〕<>《》※■*:;,、。/|–—]| - | (?=[^ -~])")
-_OTHER_LINES: Final = compile_lazily(
+_SEPARATOR: Final = re.compile(r"[()\[\]【】〔〕<>《》※■*:;,、。/|–—]| - | (?=[^ -~])")
+_OTHER_LINES: Final = re.compile(
     r"以下|以上|以降|[上下]記|ここ(?:から|まで)|[点つ行番]目|最[初後]の(?:\d|作品|著作物|もの)"
     rf"|\b(?:following|above|below|the rest|these|(?:last|first) (?:one|two)|{_WORKS})\b"
 )
-_REFUSAL: Final = compile_lazily(r"(?:\bnot|n['’]t) (?:publish|list|disclose)\b|\bwithhold\b")
+_REFUSAL: Final = re.compile(r"(?:\bnot|n['’]t) (?:publish|list|disclose)\b|\bwithhold\b")
 
 
 def is_too_long(lines: Sequence[str]) -> bool:

@@ -2,24 +2,22 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from portal.core.patterns import compile_lazily
 from portal.lib.company_names import get_base_key, get_exact_key, is_legal_form
 from portal.table_imports.contacts.addresses import extract_addresses, has_address
 
 BULLETS: Final = "-–—*•‣◦▪·・･●○■□◆◇\uf0a7\uf0b7"
 """List markers, including the two that Word takes from its symbol fonts."""
-_PERSON_SUFFIX: Final = compile_lazily(r"(?i)jr\.?|sr\.?|esq\.?|ph\.?d\.?|ii|iii")
-_FAMILY_NAME: Final = compile_lazily(r"(?:(?i:v[ao]n|de[lnr]?|d[aiu]|l[ae]) )*[A-ZÀ-ž][^\s\d]*|[一-鿿]{1,2}")
-_GIVEN_NAME: Final = compile_lazily(r"[A-ZÀ-ž][^\s\d]*(?: [A-Z]\.?)*(?: \(.*\))?|[^\x00-\u3000]{1,3}")
-_KANJI_NAME: Final = compile_lazily(r"[一-鿿々ノヶケ\uf900-\ufaff]{0,3}")
+_PERSON_SUFFIX: Final = re.compile(r"(?i)jr\.?|sr\.?|esq\.?|ph\.?d\.?|ii|iii")
+_FAMILY_NAME: Final = re.compile(r"(?:(?i:v[ao]n|de[lnr]?|d[aiu]|l[ae]) )*[A-ZÀ-ž][^\s\d]*|[一-鿿]{1,2}")
+_GIVEN_NAME: Final = re.compile(r"[A-ZÀ-ž][^\s\d]*(?: [A-Z]\.?)*(?: \(.*\))?|[^\x00-\u3000]{1,3}")
+_KANJI_NAME: Final = re.compile(r"[一-鿿々ノヶケ\uf900-\ufaff]{0,3}")
 """What may be a Japanese family name."""
-_SPACED_LEGAL_FORM: Final = compile_lazily(
-    r"(?:(?<=^..会社)|(?<=^....法人))\u3000|\u3000(?=..会社(?:\u3000|$))"
-)
-_JOB_TITLE: Final = compile_lazily(
+_SPACED_LEGAL_FORM: Final = re.compile(r"(?:(?<=^..会社)|(?<=^....法人))\u3000|\u3000(?=..会社(?:\u3000|$))")
+_JOB_TITLE: Final = re.compile(
     r"(?i)\b(c[eflot]o|s?vp|president|director|manager|counsel|officer|secretary|chair(man|woman)?|head of"
     r"|(co-?)?founder|owner|publisher|editor|producer|partner|treasurer)\b"
     r"|代表|取締役|社長|会長|部長|課長|室長|局長|理事|役員"

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.patterns import compile_lazily
 from portal.table_imports.contacts.addresses import (
     extract_addresses,
     find_own_address,
@@ -25,13 +25,13 @@ from portal.table_imports.tables.values.text import (
 
 MAX_CELL_LENGTH: Final = 2_000
 _NAME_KEYS: Final = ("name", "given_name", "middle_name", "family_name")
-_HONORIFIC: Final = compile_lazily(
+_HONORIFIC: Final = re.compile(
     r"^(?:Mrs?|Ms|Mx|Miss)\.? (?=\S+ \S)|(?<=\S)\s*様$|(?<=.\S)\s*(?:さま|さん|殿|副?(?:社長|会長|理事長))$"
 )
 """A form of address that is not part of a name. People sign with academic titles, so those are kept."""
-_FAMILY_NAME_FIRST: Final = compile_lazily(r"[\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af\uff66-\uff9f]")
+_FAMILY_NAME_FIRST: Final = re.compile(r"[\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af\uff66-\uff9f]")
 _SEVERAL_ADDRESSES: Final = msg("Enter one email address on each line.")
-_BETWEEN_PEOPLE: Final = compile_lazily(r"[/／;；、]| (?:,|&|and) ")
+_BETWEEN_PEOPLE: Final = re.compile(r"[/／;；、]| (?:,|&|and) ")
 
 
 @dataclass(frozen=True)

@@ -8,27 +8,26 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from portal.core.patterns import compile_lazily
 from portal.table_imports.contacts.addresses import ADDRESS, has_address
 from portal.table_imports.contacts.repair import BULLETS, split_japanese_cells
 
 _COMMAS: Final = ",、，"
 _SEPARATORS: Final = ";,、，；|"
 _QUOTED: Final = r'"(?:[^"]|""){0,2000}"'
-_MULTILINE_CELL: Final = compile_lazily(rf"(?:^|(?<=[\t,;])) ?{_QUOTED}(?=[\t,;]|$)", re.MULTILINE)
-_ADDRESS_LINE: Final = compile_lazily(rf"(?:[^\t,;<@]*<)?{ADDRESS.pattern}>?[ ,;、/]*")
-_MARKDOWN_RULE: Final = compile_lazily(r"\|[-|: ]+")
+_MULTILINE_CELL: Final = re.compile(rf"(?:^|(?<=[\t,;])) ?{_QUOTED}(?=[\t,;]|$)", re.MULTILINE)
+_ADDRESS_LINE: Final = re.compile(rf"(?:[^\t,;<@]*<)?{ADDRESS.pattern}>?[ ,;、/]*")
+_MARKDOWN_RULE: Final = re.compile(r"\|[-|: ]+")
 _MAX_LINE_LENGTH: Final = 20_000
-_LIST_MARKER: Final = compile_lazily(
+_LIST_MARKER: Final = re.compile(
     rf"\s*(?:[-–—*](?=\s)|(?![-–—*])[{BULLETS}①-⑳]|(?P<number>[(（]?\d{{1,4}}[.)．）](?![\da-z])))"
     r"(?:\t(?=[^\t]*$)|[ \xa0\u3000]*+(?![\t,;]))"
 )
 """A marker before a tab is a cell of its own if the line has further tabs."""
-_MAIL_HEADER: Final = compile_lazily(r"(?i)^\s*(?:to|b?cc|宛先)\s*[:：]\s*")
-_RECIPIENT: Final = compile_lazily(
+_MAIL_HEADER: Final = re.compile(r"(?i)^\s*(?:to|b?cc|宛先)\s*[:：]\s*")
+_RECIPIENT: Final = re.compile(
     r'\s*((?:"[^"\t]{0,200}"|[^<>;@\t"]){0,200}+<[^<>\s]+>|[^\s<>;,]+)\s*(?:[;,]|$)'
 )
-_DASH: Final = compile_lazily(r"(?<=\S)[ \u3000]+[-–—/／][ \u3000]+|／")
+_DASH: Final = re.compile(r"(?<=\S)[ \u3000]+[-–—/／][ \u3000]+|／")
 
 
 def split_lines(text: str) -> Iterator[tuple[int, list[str], bool]]:

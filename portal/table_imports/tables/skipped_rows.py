@@ -13,7 +13,6 @@ from itertools import compress, count, islice
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.core.patterns import compile_lazily
 from portal.table_imports.spreadsheets.table import Grid
 from portal.table_imports.tables.blocks import Block, get_row
 from portal.table_imports.tables.header import count_texts
@@ -31,17 +30,17 @@ _UNIT: Final = r"(?:作品|件|点|本|冊|曲|社|名|人|タイトル|(?:work|
 _TOTAL_WORD: Final = (
     r"(?:[総合小]\s*計|総合計|累計|計|総数|件数|作品数|(?:grand |sub-?)?totals?|(?:record |row )count)"
 )
-_TOTAL: Final = compile_lazily(
+_TOTAL: Final = re.compile(
     rf"[(【]?(?:\w{{1,10}} ?(?=[合小]計|subtotal))?{_TOTAL_WORD}[)】]?(?: {_UNIT})?"
     rf"[\s:=]*(?:\(?[\d,]+\s*{_UNIT}?\)?)?"
     rf"|(?:全|以上、?\s*)[\d,]+\s*{_UNIT}|[\d,]+ {_UNIT} (?:in total|total|found|selected)"
     r"|\w{1,10} 計|count: ?[\d,]+|\(?[\d,]+ ?(?:rows?|records?|件|作品)(?: affected)?\)?",
     re.IGNORECASE,
 )
-_QUANTITY: Final = compile_lazily(rf"-|[-¥$€]?\d[\d,.]*\s*(?:%|円|{_UNIT})?", re.IGNORECASE)
-_FIGURE: Final = compile_lazily(rf"[\d\W]+|{_QUANTITY.pattern}", re.IGNORECASE)
-_YEAR: Final = compile_lazily(r"(?:1[89]|20)\d\d")
-_NOTE: Final = compile_lazily(
+_QUANTITY: Final = re.compile(rf"-|[-¥$€]?\d[\d,.]*\s*(?:%|円|{_UNIT})?", re.IGNORECASE)
+_FIGURE: Final = re.compile(rf"[\d\W]+|{_QUANTITY.pattern}", re.IGNORECASE)
+_YEAR: Final = re.compile(r"(?:1[89]|20)\d\d")
+_NOTE: Final = re.compile(
     r"※|\*+ |\(注\d*\)|(?:注\d*|注記|備考|出典|出所|作成者?|作成日|出力日時?|更新日"
     r"|notes?|source|last updated)\s*:"
     r"|(?:以上|以下余白)。?$|(?:generated|exported|printed|prepared|updated) (?:by|on|at)\b.*[:\d]"
@@ -51,22 +50,20 @@ _NOTE: Final = compile_lazily(
     r"|confidential information|[-=* ]*end of (?:list|report|file)[-=* ]*$|[-=_]{4,}$",
     re.IGNORECASE,
 )
-_FOOTER_LABEL: Final = compile_lazily(
+_FOOTER_LABEL: Final = re.compile(
     r"(?:作成者|作成日|出力日時?|更新日|(?:generated|exported|printed|prepared) (?:by|on|at)|last updated):?"
     r"|(?:注記?|備考|出典|notes?|source):",
     re.IGNORECASE,
 )
-_EXAMPLE: Final = compile_lazily(
+_EXAMPLE: Final = re.compile(
     r"[(【\[](?:記入例|入力例|例|example)[)】\]]|(?:記入|入力)?例(?:[):]|$)|e\.g\. ", re.IGNORECASE
 )
-_FORM_HINT: Final = compile_lazily(
-    r"(?s)[(※*]?(?:必須|任意|required|optional|mandatory)\)?|※.*", re.IGNORECASE
-)
-_SECTION: Final = compile_lazily(r"[■□◆◇●▼▽▶◎]|(?:--+|==+) ?\w.*(?:--|==)$")
-_BRACKETED: Final = compile_lazily(r"[【<〈《\[].*[】>〉》\]]")
-_ZERO: Final = compile_lazily(r"0(?:\.0+)?%?|0?0:00(?::00)?|1899-12-3[01]|1900[-/]0?1[-/]0?0")
+_FORM_HINT: Final = re.compile(r"(?s)[(※*]?(?:必須|任意|required|optional|mandatory)\)?|※.*", re.IGNORECASE)
+_SECTION: Final = re.compile(r"[■□◆◇●▼▽▶◎]|(?:--+|==+) ?\w.*(?:--|==)$")
+_BRACKETED: Final = re.compile(r"[【<〈《\[].*[】>〉》\]]")
+_ZERO: Final = re.compile(r"0(?:\.0+)?%?|0?0:00(?::00)?|1899-12-3[01]|1900[-/]0?1[-/]0?0")
 _ROW_NUMBER_HEADINGS: Final = frozenset({"no", "#", "番号", "連番", "通番", "項番"})
-_SUSPECT: Final = compile_lazily(
+_SUSPECT: Final = re.compile(
     r"\s*(?:$|[^\w\s]|\d|[総合小累計件全以注備出更令]|作[品成]|.{1,11}(?:計|subtotal)|count:|report "
     r"|grand |sub-?t|total|record |row "
     r"|note|source|last up|generated|exported|printed|prepared|updated|as of"

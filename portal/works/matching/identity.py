@@ -14,7 +14,6 @@ from typing import Final, NamedTuple
 
 from rapidfuzz.fuzz import ratio
 
-from portal.core.patterns import compile_lazily
 from portal.lib.title_keys import fold
 from portal.works.fields.identifiers import Identifier
 from portal.works.fields.work import WorkRow
@@ -51,7 +50,7 @@ _SPECIFICITY: Final = {
 }
 """0 is a person or a collection, and 2 one recording, film or chapter. Products and all others are 1."""
 
-_FILLER: Final = compile_lazily(
+_FILLER: Final = re.compile(
     r"(?:isbn|ismn|gtin|issn|iswc|isan|jasrac|asin):(?:97[89]|T|B)?(?:(\d)\1{6,}|0*123456789(?:01?2?)?)[\dX]?"
     r"|isrc:\w{5}0{7}"
 )
@@ -99,13 +98,13 @@ def _is_contradicted(one: Evidence, other: Evidence, key: str) -> bool:
 
 _MIN_SIMILARITY: Final = 75
 """Titles are plainly different if the words that they do not share are less similar than this percentage."""
-_MINOR_WORD: Final = compile_lazily("the|an?|and|amp|vol|volume|book")
-_ADDITION: Final = compile_lazily(r"[(\[（【:：;―—〜～~]| [-–/]|, [Oo]r,? ")
-_CJK: Final = compile_lazily("[ァ-鿿가-힣]")
-_BRACKET: Final = compile_lazily(r"[(\[（【]")
-_ACCENT: Final = compile_lazily(r"[\u0300-\u036f]")
-_SEASON: Final = compile_lazily("第([0-9]+)[期部]")
-_VOLUME: Final = compile_lazily(
+_MINOR_WORD: Final = re.compile("the|an?|and|amp|vol|volume|book")
+_ADDITION: Final = re.compile(r"[(\[（【:：;―—〜～~]| [-–/]|, [Oo]r,? ")
+_CJK: Final = re.compile("[ァ-鿿가-힣]")
+_BRACKET: Final = re.compile(r"[(\[（【]")
+_ACCENT: Final = re.compile(r"[\u0300-\u036f]")
+_SEASON: Final = re.compile("第([0-9]+)[期部]")
+_VOLUME: Final = re.compile(
     r"(?<![0-9])0*([0-9]{1,3})(?![0-9])"
     r"|[ 第巻]([〇一二三四五六七八九十]+|[上中下前後]|[ivx]+|one|two|three|four|five)(?=[ 巻編話章集]|$)"
     r"|([上中下前後])[巻編]"
@@ -179,7 +178,7 @@ def _are_alike(first: str, second: str) -> bool:
 
 _MAX_TEXT: Final = 500
 _MIN_NAME_SIMILARITY: Final = 85
-_NAME_NOISE: Final = compile_lazily(
+_NAME_NOISE: Final = re.compile(
     r"[(\[【〔].*?[)\]】〕]|\d{3,4}\??-\d*|\b(?:jr|sr|ii|iii|dr|sir|ph\.? ?d|et al)\b\.?"
 )
 """Remarks, years of life and honorifics."""
@@ -187,7 +186,7 @@ _ROLE_WORD: Final = (
     "原作|原案|原著|作画|漫画|監督|監修|監訳|脚本|作詞|作曲|編曲|編集|編纂|編輯|翻訳|校訂|校注|校閲|解説|講述|口述"
     "|イラスト|共?[著編訳述撰]"
 )
-_ROLE: Final = compile_lazily(
+_ROLE: Final = re.compile(
     rf"(?<![^\s/;、,・])(?:{_ROLE_WORD}|写真|ほか|[作文絵画選校注閲等他]){{1,3}}者?(?: ?:|(?![^\s/;、,・]))"
     rf"|(?<=\w\w)(?:ほか)?(?:{_ROLE_WORD}){{1,3}}(?!\w)"
 )
@@ -195,11 +194,11 @@ _ROLE: Final = compile_lazily(
 _VARIANT_KANJI: Final = str.maketrans(
     "髙﨑嵜邊邉齋齊澤濱濵廣國嶋眞德惠櫻龍瀨𠮷", "高崎崎辺辺斎斉沢浜浜広国島真徳恵桜竜瀬吉"
 )
-_ARRAY_SYNTAX: Final = compile_lazily(r"""^\[['"]|['"], ?['"]|['"]\]$""")
-_NAME_SEPARATOR: Final = compile_lazily(
+_ARRAY_SYNTAX: Final = re.compile(r"""^\[['"]|['"], ?['"]|['"]\]$""")
+_NAME_SEPARATOR: Final = re.compile(
     r"[;|/、&\n]|\s(?:and|with|feat\.?)\s|(?<=[ぁ-ゖ一-鿿])・(?=[ぁ-ゖ一-鿿])"
 )
-_FULL_NAME: Final = compile_lazily(r"[ .・]\w\w|[ぁ-鿿]{3}|[ぁ-鿿] [ぁ-鿿]")
+_FULL_NAME: Final = re.compile(r"[ .・]\w\w|[ぁ-鿿]{3}|[ぁ-鿿] [ぁ-鿿]")
 _NO_NAME: Final = frozenset(
     {
         "",

@@ -13,7 +13,6 @@ from typing import Final
 from babel.core import Locale
 
 from portal.core.normalization import fold_text
-from portal.core.patterns import compile_lazily
 from portal.table_imports.tables.values.numbers import replace_kanji_numbers
 
 FIRST_YEAR: Final = 1400
@@ -65,43 +64,41 @@ _ERA: Final = r"(?P<era>明治?|大正?|昭和?|平成?|令和?|[mtshr])\.?\s*(?
 _MONTH_AND_DAY: Final = (
     r"(?:\s*[年년\-/.])?(?:\s*(?P<m>[0-9]{1,2})(?:\s*[月월\-/.])?(?:\s*(?P<d>[0-9]{1,2})(?:\s*[日일.])?)?)?"
 )
-_YEAR_FIRST: Final = compile_lazily(rf"(?:(?P<y>[0-9]{{4}})|{_ERA}){_MONTH_AND_DAY}")
-_THREE_NUMBERS: Final = compile_lazily(r"([0-9]{1,2}) ?([-/.]) ?([0-9]{1,2}) ?\2 ?([0-9]{4}|[0-9]{2})")
-_PLAIN_DATE: Final = compile_lazily(r"([0-9]{4})[-/]([0-9]{1,2})[-/](0?[1-9]|[1-3][0-9])")
-_YEAR_AND_MONTH: Final = compile_lazily(r"[0-9]{4}[-/年][0-9]")
-_MONTH_YEAR: Final = compile_lazily(r"([0-9]{1,2}) ?[-/.] ?([0-9]{4})")
-_SHORT_MONTH_YEAR: Final = compile_lazily(
-    r"(?:([0-9]{1,2})[-/ ])?([^\W\d]+)\.?(?:[-/]|(?(1) | ?'))([0-9]{2})"
-)
-_SERIAL: Final = compile_lazily(r"([0-9]{5})(?:\.[0-9]+)?")
+_YEAR_FIRST: Final = re.compile(rf"(?:(?P<y>[0-9]{{4}})|{_ERA}){_MONTH_AND_DAY}")
+_THREE_NUMBERS: Final = re.compile(r"([0-9]{1,2}) ?([-/.]) ?([0-9]{1,2}) ?\2 ?([0-9]{4}|[0-9]{2})")
+_PLAIN_DATE: Final = re.compile(r"([0-9]{4})[-/]([0-9]{1,2})[-/](0?[1-9]|[1-3][0-9])")
+_YEAR_AND_MONTH: Final = re.compile(r"[0-9]{4}[-/年][0-9]")
+_MONTH_YEAR: Final = re.compile(r"([0-9]{1,2}) ?[-/.] ?([0-9]{4})")
+_SHORT_MONTH_YEAR: Final = re.compile(r"(?:([0-9]{1,2})[-/ ])?([^\W\d]+)\.?(?:[-/]|(?(1) | ?'))([0-9]{2})")
+_SERIAL: Final = re.compile(r"([0-9]{5})(?:\.[0-9]+)?")
 _DAY_ZERO: Final = date(1899, 12, 30)
 
 _DASHES: Final = str.maketrans(dict.fromkeys("‐‑‒–—―−ー", "-") | {"〜": "~"})
-_TIME: Final = compile_lazily(
+_TIME: Final = re.compile(
     r"(?:,? |(?<=[0-9])t)(?:午[前後] ?)?[0-9]{1,2}(?::[0-9]{2}|時(?:[0-9]{1,2}分)?)[0-9:.]*"
     r"(?: ?[ap]\.?m\.?)?(?: ?(?:z|utc|gmt|jst))?(?: ?[+-][0-9:]{2,5})?$|(?<=-[0-9]{2})[ t][0-9]{4,6}z?$"
 )
-_NOTE: Final = compile_lazily(
+_NOTE: Final = re.compile(
     r"\((?:[^()0-9]{1,20}|(?:明治?|大正?|昭和?|平成?|令和?|[mtshr])\.? ?[0-9]{1,2}年?)\)"
 )
-_GREGORIAN_NOTE: Final = compile_lazily(rf"{_ERA}年? ?\((?P<y>[0-9]{{4}})年?\)")
-_CITED_TITLE: Final = compile_lazily(r"[「『][^「」『』]*[」』]")
-_PREFIX: Final = compile_lazily(
+_GREGORIAN_NOTE: Final = re.compile(rf"{_ERA}年? ?\((?P<y>[0-9]{{4}})年?\)")
+_CITED_TITLE: Final = re.compile(r"[「『][^「」『』]*[」』]")
+_PREFIX: Final = re.compile(
     r"^(?:西暦|©|℗|circa|ca?\.?|spring|summer|autumn|fall|winter|early|mid|late|q[1-4]|fy)[ -]?"
 )
-_SUFFIX: Final = compile_lazily(
+_SUFFIX: Final = re.compile(
     r"(?: ?(?:度|[春夏秋冬][季期号]?|[上中下初]旬|[上下]半?期|頃|ごろ|末日?|号|初版"
     r"|発売|発行|刊行?|公開|放送|配信|開始"
     r"|予定|から|より|まで|spring|summer|autumn|fall|winter|-?q[1-4]|\?))+$"
 )
-_RANGE: Final = compile_lazily(r" ?~ ?| (?:-|to) |から|(?<=[年月日])-|(?<=\b[0-9]{4})-(?=[0-9]{4}|present|$)")
-_OPEN_END: Final = compile_lazily(
+_RANGE: Final = re.compile(r" ?~ ?| (?:-|to) |から|(?<=[年月日])-|(?<=\b[0-9]{4})-(?=[0-9]{4}|present|$)")
+_OPEN_END: Final = re.compile(
     r"9999(?:[-/.年]?(?:12|99)[-/.月]?(?:31|99)日?)?|(?:12[-/.]31|31[-/.]12)[-/.]9999|2958465|∞"
     r"|(?:in )?perpetu(?:al|ity)|indefinite(?:ly)?|unlimited|permanent|forever|open[- ]ended|ongoing|present"
     r"|no (?:end|expiry|expiration|limit)(?: date)?|無期限|無制限|永久|永続|永年|現在|継続中?|放送中|連載中"
     r"|(?:期限|期間の定め|定め)(?:なし|無し)"
 )
-_NULL_DATE: Final = compile_lazily(
+_NULL_DATE: Final = re.compile(
     r"0000(?:[-/.]?00){0,2}|00[-/.]00[-/.]0000|1900[-/]0?1[-/]0?0|1/0/1900|00/01/1900"
 )
 _NAME_LOCALES: Final = ("en", "en_GB", "fr", "de", "es", "it", "pt", "nl")
