@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
-from flask import Flask
+from flask import Flask, before_render_template
 from flask_babel import lazy_gettext as _l
 from flask_login import LoginManager
 from sqlalchemy.exc import OperationalError
@@ -77,6 +77,7 @@ from portal.web.kept_files import restore_files
 from portal.web.layout import NavigationItem
 from portal.web.submissions import guard as submissions
 from portal.wiring.association import get_association_context
+from portal.wiring.base_template import add_base_page
 from portal.wiring.callbacks import (
     create_hooks,
     install_link_holders,
@@ -164,6 +165,7 @@ def create_app(settings: Settings | None = None) -> Flask:
     layout.init(app, settings)
     layout.NAVIGATION[:] = NAVIGATION
     app.context_processor(get_association_context)
+    before_render_template.connect(add_base_page, app)
     for feature in FEATURES:
         app.register_blueprint(feature.bp)
     metrics = monitoring.start_metrics(settings)

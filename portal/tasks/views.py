@@ -118,14 +118,12 @@ def _get_unseen_tasks() -> tuple[TaskView, ...]:
     return cast("tuple[TaskView, ...]", g.errands_unseen)
 
 
-@bp.app_template_global("work_in_progress")
-def work_in_progress() -> tuple[TaskView, ...]:
+def list_running_tasks() -> tuple[TaskView, ...]:
     """Return the user's waiting and running tasks, for the base template."""
     return tuple(task for task in _get_unseen_tasks() if task.is_open)
 
 
-@bp.app_template_global("work_notices")
-def work_notices() -> tuple[TaskView, ...]:
+def take_task_notices() -> tuple[TaskView, ...]:
     """Return the tasks that have ended since the last page view, each once per browser.
 
     As with other notices, the session cookie records which were shown, so a GET changes nothing on the

@@ -136,8 +136,8 @@ def case_file(campaign_id: str) -> ResponseReturnValue:
     return redirect(url_for("tasks.show", errand_id=task_id), 303)
 
 
-@bp.app_template_global("link_opens_case")
-def _link_opens_case() -> bool:
+@bp.app_template_global()
+def link_opens_case() -> bool:
     """Return True if the user has a personal link that opens the case's correspondence."""
     act = current_actor()
     return (

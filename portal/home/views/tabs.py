@@ -1,42 +1,20 @@
-"""A letter's tabs: which of them it has, and where the Letter tab leads."""
+"""Where a letter's Letter tab leads."""
 
 from __future__ import annotations
 
-from typing import Any
-
-import sqlalchemy as sa
 from flask import redirect, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.permissions import Permission
-from portal.correspondence.entries import select_any_note
 from portal.drafting import service as drafting
 from portal.drafting.wizard.service import has_saved_answers
-from portal.evidence.service import select_any_exhibit
 from portal.home.member_letters import find_current_stage
 from portal.home.views.base import bp
-from portal.letters.register.queries import select_any_sealed_issue
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.rounds.queries import list_letter_rounds
 from portal.web.access import route
 from portal.web.context import current_actor
-
-
-@db.prepared_query
-def _query_optional_tabs(campaign_id: str) -> sa.Executable:
-    return sa.select(
-        select_any_sealed_issue(campaign_id).label("delivery"),
-        select_any_exhibit(campaign_id).label("exhibits"),
-        drafting.select_any_later_letter(campaign_id).label("related_letters"),
-        select_any_note(campaign_id).label("notes"),
-    )
-
-
-@bp.app_template_global()
-def optional_tabs(campaign_id: str) -> Any:
-    """Return which of its optional tabs the campaign has. The caller checks access."""
-    return db.fetch(_query_optional_tabs, campaign_id)[0]
 
 
 @bp.app_template_global("current_stage")

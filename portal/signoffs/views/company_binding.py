@@ -143,7 +143,7 @@ def _bind_redirect(response: Response) -> Response:
 
 
 @bp.app_template_global("bound_company")
-def _get_bound_company() -> Mapping[str, str] | None:
+def get_bound_company() -> Mapping[str, str] | None:
     """Return the names of the company that the page is bound to, for its heading."""
     user = _find_bound_user() if has_request_context() and _is_on_company_page() else None
     return user.member_names if user else None

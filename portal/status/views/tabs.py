@@ -1,0 +1,76 @@
+"""The tabs above a letter's pages."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+import sqlalchemy as sa
+
+from portal import db
+from portal.campaigns.service import get_campaign
+from portal.core.errors import NotFound
+from portal.correspondence.entries import select_any_note
+from portal.correspondence.views.escalation import link_opens_case
+from portal.drafting import service as drafting
+from portal.evidence.service import select_any_exhibit
+from portal.letters.register.queries import select_any_sealed_issue
+from portal.signoffs.views.base import takes_part
+from portal.status.views.base import bp
+from portal.web.context import current_actor
+
+
+@dataclass(frozen=True)
+class LetterTabs:
+    """Which tabs the user sees. ``takes_part`` is False for a member that can open only its own rounds."""
+
+    campaign_id: str
+    title: Mapping[str, str]
+    takes_part: bool = False
+    has_works: bool = False
+    has_exhibits: bool = False
+    has_correspondence: bool = False
+    has_related_letters: bool = False
+
+
+@db.prepared_query
+def _query_optional_tabs(campaign_id: str) -> sa.Executable:
+    return sa.select(
+        select_any_sealed_issue(campaign_id).label("delivery"),
+        select_any_exhibit(campaign_id).label("exhibits"),
+        drafting.select_any_later_letter(campaign_id).label("related_letters"),
+        select_any_note(campaign_id).label("notes"),
+    )
+
+
+@bp.app_template_global()
+def optional_tabs(campaign_id: str) -> Any:
+    """Return which of its optional tabs the campaign has. The caller checks access."""
+    return db.fetch(_query_optional_tabs, campaign_id)[0]
+
+
+@bp.app_template_global()
+def load_letter_tabs(campaign_id: str, joined: bool = True) -> LetterTabs | None:
+    """Return the user's tabs, or None if they can open a letter but not its campaign."""
+    act = current_actor()
+    try:
+        campaign = db.read(get_campaign, act, campaign_id)
+    except NotFound:
+        return None
+    if not (joined and takes_part(campaign_id)):
+        return LetterTabs(campaign_id, campaign.title)
+    has, is_addressed = optional_tabs(campaign_id), not campaign.is_statement
+    if act.member_id is None:
+        has_correspondence = is_addressed or has.notes
+    else:
+        has_correspondence = has.delivery and (link_opens_case() if act.grant else is_addressed)
+    return LetterTabs(
+        campaign_id,
+        campaign.title,
+        takes_part=True,
+        has_works=campaign.collects_works,
+        has_exhibits=has.exhibits,
+        has_correspondence=has_correspondence,
+        has_related_letters=has.related_letters,
+    )

@@ -1,0 +1,31 @@
+"""Load what ``base.html`` shows, before a page starts to render."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from flask import Flask
+from jinja2 import Template
+
+from portal.signoffs.views.company_binding import get_bound_company
+from portal.tasks.dto import TaskView
+from portal.tasks.views import list_running_tasks, take_task_notices
+from portal.web.local_access import is_inbox_available
+
+
+@dataclass(frozen=True)
+class BasePage:
+    """The data of the header and footer. ``ended_tasks`` are those not yet reported in this browser."""
+
+    running_tasks: tuple[TaskView, ...]
+    ended_tasks: tuple[TaskView, ...]
+    has_inbox: bool
+
+
+def add_base_page(_app: Flask, template: Template, context: dict[str, Any], **_extra: Any) -> None:
+    """Add ``base_page`` to a page's context. A context processor could not tell a page from a fragment."""
+    if not template.blocks:
+        return
+    get_bound_company()  # Cached for the request: the heading and `url_for` need it.
+    context["base_page"] = BasePage(list_running_tasks(), take_task_notices(), is_inbox_available())
