@@ -79,7 +79,7 @@ WHY_PUBLIC: Final[Mapping[str, str]] = {
     "rehearsal.sign_in": "Demo accounts only, in demo mode, for direct loopback requests; otherwise 404",
     "rehearsal.signer_email": "In demo mode, for direct loopback requests; otherwise 404",
     "rehearsal.verify_sample": "In demo mode, for direct loopback requests; otherwise 404",
-    "home.index": "Start page; shows the dashboard after sign-in",
+    "home.index": "Start page; shows the home page after sign-in",
     "privacy.privacy": "Privacy notice",
     "healthz": "Liveness check",
     "help.index": "Public help",

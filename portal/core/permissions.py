@@ -152,7 +152,7 @@ class Permission(StrEnum):
     webhook_replay = "api:webhook:replay"
     table_export = "api:table:export"
     calendar_subscribe = "api:calendar:subscribe"
-    # dashboard
+    # home, status and reports
     desk_open = "desk:home:open"
     board_read = "desk:board:read"
     search_use = "desk:search:use"
@@ -305,7 +305,7 @@ POLICY: dict[Permission, PermissionRule] = {
     Permission.webhook_replay: PermissionRule(frozenset({Role.administrator})),
     Permission.table_export: PermissionRule(_CASE_STAFF | {Role.auditor}),
     Permission.calendar_subscribe: PermissionRule(_EVERYONE),
-    # dashboard
+    # home, status and reports
     Permission.desk_open: PermissionRule(_EVERYONE),
     Permission.board_read: PermissionRule(STAFF_ROLES),
     Permission.search_use: PermissionRule(_EVERYONE),

@@ -181,7 +181,7 @@ def test_notice_is_recorded_once_and_cannot_name_a_hidden_member(issued):
     )  # unpublished
 
 
-def test_withdrawal_stays_on_the_dashboard_until_a_notice_records_it(app_and_letter):
+def test_withdrawal_stays_a_task_until_a_notice_records_it(app_and_letter):
     app, issued = app_and_letter
     issued.scenario.withdraw(1)
     staff, issue_path = client_of(app, issued.scenario.staff), f"/issues/{issued.letter.id}"

@@ -10,7 +10,16 @@ from portal.campaigns.service import STAGE_LABELS
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.normalization import SearchTerms
 from portal.core.permissions import Permission
-from portal.home import search as dashboard_search
+from portal.home.search import (
+    MAX_QUERY_LENGTH,
+    RESULTS_PER_KIND,
+    SEARCH_PAGE_SIZE,
+    SearchKind,
+    SearchResultGroup,
+    check_search_text,
+    search_all,
+    select_top_hits,
+)
 from portal.home.views.base import bp
 from portal.members.dto import ROLE_LABELS
 from portal.web.access import route
@@ -20,13 +29,13 @@ from portal.web.parameters import get_int_parameter
 from portal.works.fields import work
 
 MAX_SUGGESTIONS = 8
-KIND_LABELS: dict[dashboard_search.SearchKind, LazyMessage] = {
-    dashboard_search.SearchKind.campaigns: msg("Letters"),
-    dashboard_search.SearchKind.letters: msg("Drafts and issued letters"),
-    dashboard_search.SearchKind.members: msg("Members"),
-    dashboard_search.SearchKind.people: msg("Users"),
-    dashboard_search.SearchKind.works: msg("Works"),
-    dashboard_search.SearchKind.exhibits: msg("Exhibits"),
+KIND_LABELS: dict[SearchKind, LazyMessage] = {
+    SearchKind.campaigns: msg("Letters"),
+    SearchKind.letters: msg("Drafts and issued letters"),
+    SearchKind.members: msg("Members"),
+    SearchKind.people: msg("Users"),
+    SearchKind.works: msg("Works"),
+    SearchKind.exhibits: msg("Exhibits"),
 }
 ISSUE_LABELS: dict[str, tuple[LazyMessage, str]] = {
     "reserved": (msg("Being sealed"), "wait"),
@@ -42,19 +51,19 @@ def search() -> ResponseReturnValue:
     """Show the search results that the actor may see: a few of every kind, or a page of one kind."""
     act, text = current_actor(), request.args.get("q", "").strip()
     kind = next(
-        (candidate for candidate in dashboard_search.SearchKind if candidate == request.args.get("kind")),
+        (candidate for candidate in SearchKind if candidate == request.args.get("kind")),
         None,
     )
-    error = dashboard_search.check_search_text(text) if text else None
+    error = check_search_text(text) if text else None
     page = get_int_parameter("page", 1, most=1_000)
     results = None
     if text and error is None:
-        results = db.read(dashboard_search.search_all, act, text=text, kind=kind, page=page)
+        results = db.read(search_all, act, text=text, kind=kind, page=page)
     total = next((group.found for group in results.groups), 0) if results else 0
-    _page, pages, _offset = tables.get_page_bounds(total, page, dashboard_search.SEARCH_PAGE_SIZE)
+    _page, pages, _offset = tables.get_page_bounds(total, page, SEARCH_PAGE_SIZE)
     return render_template(
         "home/search.html",
-        text=text[: dashboard_search.MAX_QUERY_LENGTH],
+        text=text[:MAX_QUERY_LENGTH],
         why=error,
         results=results,
         kind=kind,
@@ -68,11 +77,11 @@ def search() -> ResponseReturnValue:
 def suggest() -> ResponseReturnValue:
     """Show a few results as a plain list: a fragment for htmx, otherwise a full page."""
     act, text = current_actor(), request.args.get("q", "").strip()
-    hits: list[tuple[dashboard_search.SearchResultGroup, object]] = []
+    hits: list[tuple[SearchResultGroup, object]] = []
     words: SearchTerms = ()
-    if text and dashboard_search.check_search_text(text) is None:
-        results = db.read(dashboard_search.search_all, act, text=text, few=MAX_SUGGESTIONS)
-        hits, words = list(dashboard_search.select_top_hits(results, MAX_SUGGESTIONS)), results.words
+    if text and check_search_text(text) is None:
+        results = db.read(search_all, act, text=text, few=MAX_SUGGESTIONS)
+        hits, words = list(select_top_hits(results, MAX_SUGGESTIONS)), results.words
     is_fragment = request.headers.get("HX-Request") == "true"
     template = "home/suggestions.html" if is_fragment else "home/suggest.html"
     response = make_response(
@@ -87,7 +96,7 @@ def _get_template_context() -> dict[str, object]:
         "kinds": KIND_LABELS,
         "stages": STAGE_LABELS,
         "issue_words": ISSUE_LABELS,
-        "preview_limit": dashboard_search.RESULTS_PER_KIND,
+        "preview_limit": RESULTS_PER_KIND,
         "work_kinds": work.KIND_LABELS,
         "roles": ROLE_LABELS,
         "is_staff": current_actor().is_staff,
