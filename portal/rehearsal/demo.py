@@ -47,6 +47,7 @@ from portal.members.seats.service import add_seat
 from portal.rehearsal import demo_letter, scenario
 from portal.rehearsal.inputs import build_works_csv, load_example_association, load_example_screenshots
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.answer import Answer, SubmittedAnswer
 from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.dto import RoundView
 from portal.signoffs.quorum.rules import parse_rule
@@ -410,15 +411,16 @@ def _cast_vote(act: Actor, row: Mapping[str, Any], round_id: str) -> None:
         scenario.approve_round(act, round_id, naming=naming, listing=listing)
         return
     ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
-    db.run(
-        submit_signoff,
-        act,
+    submitted = SubmittedAnswer(
         round_id=round_id,
-        decision="decline",
-        shown=scenario.get_displayed_digests(ballot, act),
         key=new_id(),
-        reason="他の手続を優先するため。/ We are giving priority to other proceedings.",
+        answer=Answer(
+            "decline", reason="他の手続を優先するため。/ We are giving priority to other proceedings."
+        ),
+        shown=scenario.get_displayed_digests(ballot, act),
+        company_name=None,
     )
+    db.run(submit_signoff, act, submitted)
 
 
 def _describe_sign_in(settings: Settings) -> list[LazyMessage]:

@@ -38,12 +38,14 @@ from portal.members.seats.service import list_active_seats
 from portal.rehearsal import scenario
 from portal.rehearsal.inputs import EXAMPLE, build_works_csv, load_example_association
 from portal.sending import service as sending
+from portal.sending.choices import LetterChoices, RequestOptions, RoundPlan
 from portal.sending.drafts import create_letter
 from portal.sending.signers import Signer
 from portal.signoffs.consents import Naming
 from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.dto import RoundView
 from portal.signoffs.rounds.closing import close_round
+from portal.signoffs.rounds.terms import RoundTerms
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.models import RequestState, SignOnLink, SignOnRequest
 from portal.tasks import service as tasks
@@ -87,6 +89,7 @@ def _collect_signatures(
         addressee={"names": {"en": recipient}},
         imported=import_text((EXAMPLE / file_name).read_text("utf-8"), "en", markdown=True),
     )
+    deadline = (at + timedelta(days=14)).replace(hour=8, minute=0, second=0, microsecond=0)
     round_ = db.run(
         sending.send_for_signature,
         staff,
@@ -95,10 +98,13 @@ def _collect_signatures(
             Signer(companies[slug].names["en"], name, email, companies[slug].id)
             for slug, (name, email) in people.items()
         ],
-        rule="unanimity",
-        pause_at_deadline=True,
-        deadline=(at + timedelta(days=14)).replace(hour=8, minute=0, second=0, microsecond=0),
-        message="This is the letter that we discussed at the last meeting. It takes a minute to sign.",
+        plan=RoundPlan(
+            "unanimity", RoundTerms(deadline), accept_typed_signatories=True, pause_at_deadline=True
+        ),
+        choices=LetterChoices(seen=None),
+        options=RequestOptions(
+            message="This is the letter that we discussed at the last meeting. It takes a minute to sign."
+        ),
     )
     for slug, seat in seats.items():
         signer = scenario.actor_for_seat(seat, at - timedelta(hours=1))
@@ -211,9 +217,11 @@ def _send_letter_to_publish(staff: Actor, signers: list[Signer]) -> RoundView:
         staff,
         letter_id=letter.id,
         signers=signers,
-        rule="unanimity",
-        deadline=staff.at + timedelta(days=7),
-        letter_options=LetterOptions(signatories=SignatoryStyle.logos, contact=_CONTACT),
+        plan=RoundPlan("unanimity", RoundTerms(staff.at + timedelta(days=7)), accept_typed_signatories=True),
+        choices=LetterChoices(
+            seen=None, letter_options=LetterOptions(signatories=SignatoryStyle.logos, contact=_CONTACT)
+        ),
+        options=RequestOptions(),
     )
 
 

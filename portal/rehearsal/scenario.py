@@ -40,6 +40,7 @@ from portal.members.seats.service import load_seat
 from portal.notifications import headers
 from portal.rehearsal import inputs
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.answer import Answer, SignerEntry, SubmittedAnswer
 from portal.signoffs.answers.entry import build_own_entry
 from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.countersigning import signatures
@@ -307,16 +308,15 @@ def approve_round(
     """Sign off the round's revision, with the digests that the page would display."""
     ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
     consents = {"text": True, "mandate": True, "naming": naming, "listing": listing, "corrections": True}
-    return db.run(
-        submit_signoff,
-        act,
+    submitted = SubmittedAnswer(
         round_id=round_id,
-        decision="approve",
-        shown=get_displayed_digests(ballot, act),
         key=new_id(),
-        consents=consents,
-        entry=db.read(build_own_entry, act, frame=ballot.round.frame).digest,
+        answer=Answer("approve", consents),
+        signer=SignerEntry(db.read(build_own_entry, act, frame=ballot.round.frame).digest),
+        shown=get_displayed_digests(ballot, act),
+        company_name=None,
     )
+    return db.run(submit_signoff, act, submitted)
 
 
 def get_displayed_digests(ballot: signoffs.MemberBallot, act: Actor) -> DisplayedDigests:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from sqlalchemy.orm import Session
 
@@ -17,7 +17,7 @@ from portal.letters.supplements import get_or_open_round, preview_supplement
 from portal.signoffs import service as signoffs
 from portal.signoffs.consents import digest_consent_texts
 from portal.signoffs.dto import RoundView
-from portal.signoffs.models import APPROVALS
+from portal.signoffs.offline.entry import OfflineEntry, Recorder
 from portal.signoffs.offline.late_timing import is_late, require_latest_in_case
 from portal.signoffs.offline.typed_works import record_with_works
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
@@ -47,33 +47,34 @@ def preview_late_round(session: Session, act: Actor, *, round_id: str) -> RoundV
 
 
 def record_late_answer(
-    session: Session, act: Actor, record: Callable[..., _T], rows: Sequence[WorkRow], **answer: Any
+    session: Session, act: Actor, record: Recorder[_T], rows: Sequence[WorkRow], entry: OfflineEntry
 ) -> _T:
     """Call `record_with_works` in the letter's supplement, opening that and adding the company if needed.
 
-    In *answer*, ``round_id`` is the issued letter's, and ``shown`` has the digests of `preview_late_round`.
+    In *entry*, ``round_id`` is the issued letter's, and ``shown`` has the digests of `preview_late_round`.
     Raises `Conflict` at Strict assurance, for anything but an approval, or if the company cannot be added.
     """
     require_permission(act, Permission.answer_record)
-    issued, member_id = signoffs.get_round(session, act, round_id=answer["round_id"]), answer["member_id"]
+    issued, member_id = signoffs.get_round(session, act, round_id=entry.round_id), entry.member_id
     if get_roll_line(session, issued.id, member_id).is_supporter:
         raise NotFound(msg("This company was not asked to sign this letter."))
     view = signoffs.get_round_unchecked(session, get_or_open_round(session, act, letter_id=issued.letter_id))
-    if not (is_late(issued) and is_late(view) and answer["decision"] in APPROVALS):
+    if not (is_late(issued) and is_late(view) and entry.answer.approves):
         raise Conflict(
             msg(
                 "After issue, only an approval at Standard assurance can be recorded here. Use “Add signers”."
             )
         )
-    if answer["shown"].frame != issued.frame_digest:
+    assert entry.shown is not None  # Only a withdrawal has none.
+    if entry.shown.frame != issued.frame_digest:
         raise StaleDataError(STALE_CONTENT_MESSAGES["frame"])
     if all(line.member_id != member_id for line in get_roll(session, view.id)):
         # Joining the roll invites the company again, which would hide that it declined to take part.
-        require_latest_in_case(session, view.campaign_id, member_id, answer["heard"].at)
+        require_latest_in_case(session, view.campaign_id, member_id, entry.source.at)
         add_to_roll(session, act, round_id=view.id, member_id=member_id, notify=False)
     _move_latest_request(session, issued, view, member_id)
-    answer |= {"round_id": view.id, "shown": replace(answer["shown"], frame=view.frame_digest)}
-    return record_with_works(session, act, record, rows, **answer)
+    entry = replace(entry, round_id=view.id, shown=replace(entry.shown, frame=view.frame_digest))
+    return record_with_works(session, act, record, rows, entry)
 
 
 def _move_latest_request(session: Session, issued: RoundView, view: RoundView, member_id: str) -> None:

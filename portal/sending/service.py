@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Final
 
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns.letter_options import LetterOptions
 from portal.campaigns.participation import invite_members
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
@@ -22,6 +20,7 @@ from portal.members.contact_language import guess_contact_language
 from portal.members.invitations.service import check_not_already_invited, create_invitation
 from portal.members.invitations.signers import Invitee
 from portal.members.people.replacement import AccountChoice
+from portal.sending.choices import LetterChoices, RequestOptions, RoundPlan
 from portal.sending.drafts import delete_signers
 from portal.sending.matching import Match, inspect_signers, match_signers
 from portal.sending.missing_names import MissingName, store_missing_names
@@ -39,7 +38,6 @@ from portal.sending.strict_circulation import circulate_to_accounts
 from portal.signoffs import emails
 from portal.signoffs import service as signoffs
 from portal.signoffs.dto import RollLine, RoundView
-from portal.signoffs.models import Visibility
 from portal.signoffs.quorum.rules import bind_members, parse_rule
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.links import has_two_person_rule
@@ -48,36 +46,11 @@ from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.rounds.dropping import drop_unticked
 from portal.signoffs.rounds.opening import add_to_roll, open_round
 from portal.signoffs.rounds.queries import get_roll
-from portal.signoffs.rounds.readiness import SealFacts
-from portal.signoffs.rounds.roll import Rule
-from portal.signoffs.rounds.terms import RoundTerms
 
 STALE_REVIEW_MESSAGE: Final = msg("The letter, recipients or signers have changed. Review the details again.")
 ALREADY_SENT_MESSAGE: Final = msg("This letter has already been sent for signature.")
 _COMMENTER_ROLES: Final = frozenset({Role.contributor, Role.manager})
 """The roles needed to join a campaign for a company and comment on its draft."""
-
-
-@dataclass(frozen=True)
-class _RequestOptions:
-    """How the signers are asked. See `request_signatures`."""
-
-    message: str
-    about: str
-    copy_colleagues: bool | None
-    appoint: Collection[str] | None
-    account_choice: AccountChoice | None
-
-
-@dataclass(frozen=True)
-class _RoundPlan:
-    """The round to open. ``rule`` names members by `Match.key`; see `open_round` for the rest."""
-
-    rule: Rule
-    terms: RoundTerms
-    seal: SealFacts | None
-    accept_typed_signatories: bool
-    pause_at_deadline: bool
 
 
 def send_for_signature(
@@ -86,25 +59,9 @@ def send_for_signature(
     *,
     letter_id: str,
     signers: Sequence[Signer],
-    rule: Rule,
-    deadline: datetime,
-    message: str = "",
-    visibility: Visibility = Visibility.nothing,
-    officers_needed: int = 1,
-    strict: bool = False,
-    note: str = "",
-    seen: str | None = None,
-    seal: SealFacts | None = None,
-    about: str = "",
-    letter_options: LetterOptions | None = None,
-    order_rule: str | None = None,
-    issuers: Collection[str] | None = None,
-    accept_typed_signatories: bool = True,
-    pause_at_deadline: bool = False,
-    copy_colleagues: bool | None = None,
-    appoint: Collection[str] | None = None,
-    account_choice: AccountChoice | None = None,
-    missing_names: Mapping[MissingName, str] | None = None,
+    plan: RoundPlan,
+    choices: LetterChoices,
+    options: RequestOptions,
 ) -> RoundView:
     """Publish the working copy, open a vote on it and ask each signer to sign, in one transaction.
 
@@ -114,34 +71,24 @@ def send_for_signature(
     A vote on an earlier revision is cancelled. Repeating the call returns the same round.
     A supplement asks only the signers' companies. If it has an open round, they join that on its terms.
 
-    *rule* names members by `Match.key`. *note* says what changed, and is required once anyone has answered.
-    *strict* raises the campaign to Strict assurance, where *about* is what the step-up proof is bound to.
-    *seen* is the `Review.digest` that was displayed. *letter_options*, if given, and *order_rule* are saved
-    in the campaign first. So are *issuers*, the keys of the joint issuers, which must sign besides *rule*;
-    None keeps those that are marked already. See `open_round` for *accept_typed_signatories* and
-    *pause_at_deadline*, `request_signatures` for *copy_colleagues* and *appoint*, and `store_missing_names`
-    for *missing_names*.
-
-    Raises `ValidationError`, `StaleDataError` if *seen* is out of date, and `Conflict` if a readiness check
-    fails or the letter was already sent on other terms.
+    Raises `ValidationError`, `StaleDataError` if the displayed review is out of date, and `Conflict` if a
+    readiness check fails or the letter was already sent on other terms.
     """
     review = _lock_and_review(session, act, letter_id, signers)
-    if sent_round := _reuse_or_cancel_round(session, act, review, deadline, seen):
+    if sent_round := _reuse_or_cancel_round(session, act, review, plan.terms.deadline, choices.seen):
         return sent_round
-    _require_current(review, seen)
+    _require_current(review, choices.seen)
     member_ids = get_or_create_members(session, act, review.matches)
-    store_missing_names(session, act, missing_names or {}, member_ids)
-    options = _RequestOptions(message, about, copy_colleagues, appoint, account_choice)
+    store_missing_names(session, act, choices.missing_names, member_ids)
     if review.letter.supplements and review.open_round:
         return _join_round(session, act, review, review.open_round, member_ids, options=options)
     invite_members(
         session, act, campaign_id=review.letter.campaign_id, member_ids=member_ids.values(), notify=False
     )
-    update_campaign(session, act, review, strict=strict)
-    set_options(session, act, review, letter_options, order_rule, bind_issuers(review, issuers, member_ids))
-    terms = RoundTerms(deadline, visibility, officers_needed)
-    plan = _RoundPlan(rule, terms, seal, accept_typed_signatories, pause_at_deadline)
-    return _start_signing(session, act, review, member_ids, plan=plan, options=options, note=note)
+    update_campaign(session, act, review, strict=choices.strict)
+    issuers = bind_issuers(review, choices.issuers, member_ids)
+    set_options(session, act, review, choices.letter_options, choices.order_rule, issuers)
+    return _start_signing(session, act, review, member_ids, plan=plan, options=options, note=choices.note)
 
 
 def _reuse_or_cancel_round(
@@ -174,8 +121,8 @@ def _start_signing(
     review: Review,
     member_ids: Mapping[str, str],
     *,
-    plan: _RoundPlan,
-    options: _RequestOptions,
+    plan: RoundPlan,
+    options: RequestOptions,
     note: str,
 ) -> RoundView:
     """Publish the working copy, open a round on it, and email everyone on its roll."""
@@ -189,7 +136,7 @@ def _start_signing(
 
 
 def _open_round(
-    session: Session, act: Actor, review: Review, member_ids: Mapping[str, str], plan: _RoundPlan
+    session: Session, act: Actor, review: Review, member_ids: Mapping[str, str], plan: RoundPlan
 ) -> RoundView:
     """Open the reviewed round without emailing anyone. *member_ids* are the signers', by `Match.key`."""
     other_ids = {line.member_id: line.member_id for line in review.members_without_signer}
@@ -226,54 +173,47 @@ def circulate_letter(
     *,
     letter_id: str,
     signers: Sequence[Signer],
-    strict: bool = False,
-    note: str = "",
-    seen: str | None = None,
-    about: str = "",
-    letter_options: LetterOptions | None = None,
-    order_rule: str | None = None,
-    message: str = "",
-    deadline: datetime | None = None,
-    issuers: Collection[str] | None = None,
-    copy_colleagues: bool | None = None,
-    appoint: Collection[str] | None = None,
-    account_choice: AccountChoice | None = None,
-    missing_names: Mapping[MissingName, str] | None = None,
+    deadline: datetime | None,
+    choices: LetterChoices,
+    options: RequestOptions,
 ) -> None:
     """Publish the working copy and ask the signers' companies for comments by *deadline*. No vote is opened.
 
     At Standard assurance each signer gets a personal link. At Strict, a signer without an account at its
-    company is invited to create one, which needs a step-up proof bound to *about*. Both quote *message*. See
-    `send_for_signature` for the other arguments and the errors.
+    company is invited to create one, which needs a step-up proof. Both quote the message in *options*. See
+    `send_for_signature` for the errors.
     """
     review = _lock_and_review(session, act, letter_id, signers)
-    _check_circulation(act, review, seen=seen, deadline=deadline)
-    update_campaign(session, act, review, strict=strict)
+    _check_circulation(act, review, seen=choices.seen, deadline=deadline)
+    update_campaign(session, act, review, strict=choices.strict)
     if newcomers := list_newcomers(session, act, review=review):
-        require_permission(act, Permission.invitation_send, about=about)
+        require_permission(act, Permission.invitation_send, about=options.about)
     member_ids = get_or_create_members(session, act, review.matches)
-    store_missing_names(session, act, missing_names or {}, member_ids)
-    set_options(session, act, review, letter_options, order_rule, bind_issuers(review, issuers, member_ids))
+    store_missing_names(session, act, choices.missing_names, member_ids)
+    issuers = bind_issuers(review, choices.issuers, member_ids)
+    set_options(session, act, review, choices.letter_options, choices.order_rule, issuers)
     drop_unticked(session, act, review.letter, member_ids.values())
     campaign_id, languages = review.letter.campaign_id, review.document.languages
     if requests.needs_step_up(session, campaign_id):
-        circulate_to_accounts(session, act, review, list(member_ids.values()), note=note, message=message)
+        circulate_to_accounts(
+            session, act, review, list(member_ids.values()), note=choices.note, message=options.message
+        )
     else:
-        publish_changes(session, act, review, note, notify=True)
+        publish_changes(session, act, review, choices.note, notify=True)
         invite_members(session, act, campaign_id=campaign_id, member_ids=member_ids.values(), notify=False)
         requests.request_comments(
             session,
             act,
             letter_id=letter_id,
             invitees=_list_invitees(languages, review.matches, member_ids),
-            message=message,
+            message=options.message,
             due=deadline,
-            copy_colleagues=copy_colleagues,
-            appoint=appoint,
-            account_choice=account_choice,
+            copy_colleagues=options.copy_colleagues,
+            appoint=options.appoint,
+            account_choice=options.account_choice,
         )
         delete_signers(session, letter_id)
-    _invite_newcomers(session, act, newcomers, member_ids, languages, message=message)
+    _invite_newcomers(session, act, newcomers, member_ids, languages, message=options.message)
 
 
 def _check_circulation(act: Actor, review: Review, *, seen: str | None, deadline: datetime | None) -> None:
@@ -367,7 +307,9 @@ def add_signer(
     store_missing_names(session, act, missing_names or {}, member_ids)
     line = add_to_roll(session, act, round_id=view.id, member_id=member_ids[match.key], notify=False)
     appoint = requests.choose_appointed(line.member_id, future_letters=future_letters)
-    options = _RequestOptions("", about, copy_colleagues, appoint, account_choice)
+    options = RequestOptions(
+        about=about, copy_colleagues=copy_colleagues, appoint=appoint, account_choice=account_choice
+    )
     _request_signatures(session, act, view, [match], member_ids, options=options)
     return line
 
@@ -379,7 +321,7 @@ def _join_round(
     view: RoundView,
     member_ids: Mapping[str, str],
     *,
-    options: _RequestOptions,
+    options: RequestOptions,
 ) -> RoundView:
     """Ask the new signers to sign in an open round, adding the companies that are not on its roll."""
     roll = {line.member_id for line in get_roll(session, view.id)}
@@ -398,7 +340,7 @@ def _request_signatures(
     matches: Sequence[Match],
     member_ids: Mapping[str, str],
     *,
-    options: _RequestOptions,
+    options: RequestOptions,
 ) -> None:
     requests.request_signatures(
         session,

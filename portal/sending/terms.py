@@ -19,6 +19,7 @@ from portal.drafting.tracked_requests import NumberedRequest, save_requests
 from portal.members.member_merge import map_merged_ids
 from portal.members.seats.service import list_active_seats
 from portal.sending import service
+from portal.sending.choices import LetterChoices, RequestOptions, RoundPlan
 from portal.sending.matching import match_signers
 from portal.sending.models import LetterTerms
 from portal.sending.review import Review
@@ -27,6 +28,7 @@ from portal.signoffs.models import Visibility
 from portal.signoffs.quorum.rules import bind_members, list_named_members
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
+from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.rounds.terms import RoundTerms
 from portal.signoffs.sign_on import links
 
@@ -57,38 +59,55 @@ class Terms:
     copy_colleagues: bool | None = field(default=None, compare=False)
 
 
-def send_on_terms(session: Session, act: Actor, /, *, terms: Terms, **arguments: Any) -> RoundView:
-    """Call `service.send_for_signature` with *terms* and the other *arguments*, and store the terms."""
+def send_on_terms(
+    session: Session,
+    act: Actor,
+    *,
+    review: Review,
+    terms: Terms,
+    choices: LetterChoices,
+    options: RequestOptions,
+    seal: SealFacts | None,
+    accept_typed_signatories: bool,
+) -> RoundView:
+    """Call `service.send_for_signature` on *terms*, and store them. Signing pauses at the deadline."""
     if terms.link and not terms.link.is_open:
         # Sending lapses pending requests, and their emails offer the link if it is still open.
-        links.close_link(session, act, letter_id=arguments["letter_id"])
+        links.close_link(session, act, letter_id=review.letter.id)
     view = service.send_for_signature(
         session,
         act,
-        rule=terms.rule,
-        message=terms.message,
-        copy_colleagues=terms.copy_colleagues,
-        **vars(terms.vote),
-        **arguments,
+        letter_id=review.letter.id,
+        signers=[match.signer for match in review.matches],
+        plan=RoundPlan(terms.rule, terms.vote, seal, accept_typed_signatories, pause_at_deadline=True),
+        choices=choices,
+        options=replace(options, message=terms.message, copy_colleagues=terms.copy_colleagues),
     )
     _save(session, act, view.letter_id, replace(terms, rule=view.chosen_rule), rounds=view.number - 1)
     return view
 
 
 def circulate_on_terms(
-    session: Session, act: Actor, /, *, review: Review, terms: Terms, **arguments: Any
+    session: Session,
+    act: Actor,
+    *,
+    review: Review,
+    terms: Terms,
+    choices: LetterChoices,
+    options: RequestOptions,
 ) -> None:
-    """Call `service.circulate_letter` with *arguments*, and store *terms* for the vote that follows."""
+    """Call `service.circulate_letter` on *terms*, and store them for the vote that follows."""
+    signers = [match.signer for match in review.matches]
     service.circulate_letter(
         session,
         act,
-        message=terms.message,
+        letter_id=review.letter.id,
+        signers=signers,
         deadline=terms.vote.deadline,
-        copy_colleagues=terms.copy_colleagues,
-        **arguments,
+        choices=choices,
+        options=replace(options, message=terms.message, copy_colleagues=terms.copy_colleagues),
     )
     # The rule names new companies by `Match.key`. They have just become members.
-    signers = [match.signer for match in review.matches]
     matches = match_signers(session, act, review.letter, signers, ask=False)
     ids = {line.member_id: line.member_id for line in review.members_without_signer}
     ids |= {old.key: new.key for old, new in zip(review.matches, matches, strict=True)}

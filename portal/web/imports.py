@@ -178,7 +178,7 @@ def read_import_choices(
         columns = _parse_columns(form, schema, columns)
     elif not answered:
         return choices
-    return replace(choices, file=file, header_row=previewed.header_row, columns={**columns, **answered})
+    return replace(choices, file=file, header_row=previewed.header_row, columns=dict(columns) | answered)
 
 
 def has_changed_settings(form: Mapping[str, str], schema: TableSchema) -> bool:

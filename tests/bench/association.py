@@ -37,6 +37,7 @@ from portal.signoffs.rounds.closing import close_round
 from portal.works.claims.open_count import refresh_claim_counts
 from tests.bench.query_counter import QueryCounts, commit_unrelated_write, count_queries
 from tests.faults.coalition import Coalition, SeatedUser, acting, build_coalition, open_portal
+from tests.support.arguments import sending_arguments
 from tests.support.scenarios.office import LETTER
 from tests.support.sessions import client_for
 from tests.works.measure import KANJI
@@ -153,8 +154,7 @@ def _publish_letter(installation: Installation, coalition: Coalition, seats: Seq
         staff,
         letter_id=letter.id,
         signers=[Signer("", "Signatory", seat.email, seat.member_id) for seat in seats],
-        rule="unanimity",
-        deadline=staff.at + timedelta(days=7),
+        **sending_arguments(rule="unanimity", deadline=staff.at + timedelta(days=7)),
     )
     for signatory in coalition.signatories:
         act = acting(signatory)

@@ -31,6 +31,7 @@ from tests.faults.clients import Browser, hidden_fields
 from tests.faults.coalition import Coalition, acting, build_coalition, open_node_app
 from tests.faults.signing import use_standard_assurance
 from tests.faults.workload import AcknowledgedWork, SimulatedUsers, audit_work, mail_server
+from tests.support.arguments import sending_arguments
 
 LETTER = "# Harbour fees\n\nDear Minister,\n\nPlease keep the fees as they are.\n\nYours sincerely,"
 NODES = ("web1", "web2", "worker1")
@@ -77,8 +78,7 @@ def _send_letter(coalition: Coalition, companies: int) -> dict[str, str]:
         staff,
         letter_id=letter.id,
         signers=[Signer(f"Studio {n} Ltd", f"Signer {n}", _get_address(n)) for n in range(companies)],
-        rule="unanimity",
-        deadline=staff.at + timedelta(days=7),
+        **sending_arguments(rule="unanimity", deadline=staff.at + timedelta(days=7)),
     )
     return {letter.id: round_.id}
 

@@ -47,6 +47,7 @@ from tests.application.small_app import client_of
 from tests.conftest import make_actor
 from tests.members.conftest import make_basis, make_person
 from tests.signoffs.scenario import AT
+from tests.support.arguments import make_offline_entry
 from tests.support.correspondence.buttons import press as press_button
 from tests.support.disclosure import Campaign
 
@@ -369,15 +370,17 @@ def test_litigation_file_has_scans_mandates_and_dated_withdrawals(issued):
         entry = db.run(
             offline.record_offline_answer,
             scenario.staff,
-            round_id=scenario.round.id,
-            member_id=scenario.member_ids[member],
-            decision="approve",
-            heard=OfflineAnswerSource("Iwao Mori", "President", Channel.paper, AT),
-            shown=scenario.shown(scenario.member_ids[member]),
-            uploads=[EvidenceUpload("scan.txt", b"We approve.")],
+            entry=make_offline_entry(
+                round_id=scenario.round.id,
+                member_id=scenario.member_ids[member],
+                decision="approve",
+                heard=OfflineAnswerSource("Iwao Mori", "President", Channel.paper, AT),
+                shown=scenario.shown(scenario.member_ids[member]),
+                uploads=[EvidenceUpload("scan.txt", b"We approve.")],
+                key=new_id(),
+                consents={"text": True, "mandate": True, "listing": "withheld"},
+            ),
             files=house.files,
-            key=new_id(),
-            consents={"text": True, "mandate": True, "listing": "withheld"},
         )
         db.run(offline.confirm_offline_answer, colleague, heard_id=entry.id, shown=entry.digest)
 

@@ -34,6 +34,7 @@ from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.rounds.deferral import DeferredSignoff
 from portal.signoffs.rounds.opening import add_to_roll
 from tests.signoffs.scenario import CONSENTS
+from tests.support.arguments import make_offline_entry
 from tests.support.queued_mail import list_mail
 from tests.support.refusals import find_unrefused
 from tests.support.scenarios.offline_answers import PDF, MemoryFileStore
@@ -156,23 +157,22 @@ def test_late_approval_is_not_recorded_for_a_company_that_has_since_declined(iss
     scenario, at = issued.scenario, issued.scenario.staff.at
     staff = scenario.at(scenario.staff, at + timedelta(hours=2))
     view = db.read(preview_late_round, staff, round_id=issued.round.id)
-    record = partial(
-        db.run,
-        record_late_answer,
-        staff,
-        record_offline_answer,
-        [],
+    recorder = partial(record_offline_answer, files=MemoryFileStore())
+    record = partial(db.run, record_late_answer, staff, recorder, [])
+    enter = partial(
+        make_offline_entry,
         round_id=issued.round.id,
         heard=OfflineAnswerSource("Ito Hana", "Head of Legal", Channel.telephone, at),
         decision="approve",
         consents=CONSENTS,
         uploads=[EvidenceUpload("note.pdf", PDF)],
-        files=MemoryFileStore(),
         key=new_id(),
     )
     member_ids = {"on the roll": scenario.member_ids[3], "not on the roll": scenario.member_ids[4]}
     calls = {
-        name: partial(record, member_id=key, shown=replace(scenario.shown(key), consents=view.consent_digest))
+        name: partial(
+            record, enter(member_id=key, shown=replace(scenario.shown(key), consents=view.consent_digest))
+        )
         for name, key in member_ids.items()
     }
     open_supplement(issued, 3)

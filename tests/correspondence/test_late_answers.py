@@ -25,6 +25,7 @@ from tests.letters.register.issued import SILENT, issue_open_vote
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import CONSENTS, start_of_minute
 from tests.signoffs.views.browsing import Page
+from tests.support.arguments import countersigning_arguments
 from tests.support.scenario_snapshots import run_or_restore
 from tests.support.scenarios import offline_answers
 from tests.support.scenarios.corrections import add_second_staff_user, amend, submit_objection
@@ -89,8 +90,8 @@ def test_late_approval_keeps_its_time_and_sends_no_request(app, issued):
         officer,
         round_id=view.id,
         house=house,
-        accept_empty_annex=True,
         **digests,
+        **countersigning_arguments(accept_empty_annex=True),
     )
     assert (added.round_id, view.frame["supplements"]["reference"]) == (view.id, issued.issue.reference)
 

@@ -30,6 +30,7 @@ from tests.application.small_app import client_of
 from tests.letters.register.issued import SILENT, issue_open_vote
 from tests.signoffs.requests.helpers import client_with, start_code_session
 from tests.signoffs.scenario import CONSENTS, start_of_minute
+from tests.support.arguments import countersigning_arguments
 from tests.support.letters.link_signers import list_recipients, sign_follow_up
 from tests.support.queued_mail import list_mail
 from tests.support.scenario_snapshots import run_or_restore
@@ -98,8 +99,8 @@ def countersign_and_add(issued):
         officer,
         round_id=view.id,
         house=installation,
-        accept_empty_annex=True,
         **digests,
+        **countersigning_arguments(accept_empty_annex=True),
     )
     issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     return db.read(letters.get_issue, scenario.staff, issue.id)

@@ -24,6 +24,7 @@ from portal.web.context import current_actor
 from tests.application.small_app import small_app
 from tests.conftest import make_actor
 from tests.signoffs.scenario import CONSENTS, make_answer
+from tests.support.arguments import make_submitted
 from tests.support.scenarios.office import create_office
 
 
@@ -82,11 +83,13 @@ def test_letter_is_issued_with_every_field_at_its_limit(app):
     db.run(
         submit_signoff,
         make_actor(Role.signatory, member_id=member.id, person_id=person.id, person_name=name),
-        round_id=round_.id,
-        decision="approve",
-        shown=shown,
-        key="k" * 64,
-        consents={**CONSENTS, "listing": "withheld"},
+        submitted=make_submitted(
+            round_id=round_.id,
+            decision="approve",
+            shown=shown,
+            key="k" * 64,
+            consents={**CONSENTS, "listing": "withheld"},
+        ),
     )
     texts = {field: fill(f"{field} ") for field in ("location", "name", "title")}
     answer = make_answer(fill("Friends "), shown, email=longest_email("s"), confirmed_at=staff.at, **texts)

@@ -29,7 +29,12 @@ from portal.members.seats.service import add_seat, list_person_seats
 from portal.ops.backup.file_refs import list_required_digests
 from portal.people import member_merge
 from portal.signoffs import service as signoffs
-from portal.signoffs.answers.confirmation import UNSEEN, ConfirmationRequiredError, submit_answer
+from portal.signoffs.answers.confirmation import (
+    UNSEEN,
+    ConfirmationRequiredError,
+    PageKnowledge,
+    submit_answer,
+)
 from portal.signoffs.disclosure.notices import list_unconsented_mentions
 from portal.signoffs.rounds.frame import redact_frame
 from portal.works.submissions.review import return_submission
@@ -275,10 +280,11 @@ def test_company_is_told_of_its_offered_title_only_after_the_code(case_without_l
     assert notice not in case.app.test_client().get(f"/sign/{token}").text
     assert [notice in case.read_as(member) for member in (0, 1)] == [False, True]
     signer = scenario.signatories[scenario.member_ids[1]]
-    values = {**answer(scenario, 1), "title": "Counsel", "earlier": UNSEEN}
+    known = PageKnowledge(earlier=UNSEEN, seen_answer="", asks_list=False)
     with pytest.raises(ConfirmationRequiredError):
-        db.run(submit_answer, signer, **values | {"consents": HIDDEN})
-    assert db.run(submit_answer, signer, **values).signoff.decision == "approve"
+        db.run(submit_answer, signer, answer(scenario, 1, job_title="Counsel", consents=HIDDEN), known)
+    receipt = db.run(submit_answer, signer, answer(scenario, 1, job_title="Counsel"), known)
+    assert receipt.signoff.decision == "approve"
 
 
 @pytest.mark.integration

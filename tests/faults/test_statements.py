@@ -27,6 +27,7 @@ from tests.faults.failure_injection import fail_each, inject_failures
 from tests.ops.backup.conftest import installation
 from tests.signoffs.conftest import make_scenario
 from tests.signoffs.scenario import CONSENTS
+from tests.support.arguments import make_submitted
 from tests.support.sessions import client_for
 
 __all__ = ["installation", "make_scenario"]
@@ -59,11 +60,13 @@ def test_use_cases_from_vote_to_issue_are_atomic_when_any_statement_fails(
                 "sign off",
                 submit_signoff,
                 scenario.signatories[member],
-                round_id=scenario.round.id,
-                decision="approve",
-                shown=scenario.shown(member),
-                key=new_id(),
-                consents=CONSENTS,
+                submitted=make_submitted(
+                    round_id=scenario.round.id,
+                    decision="approve",
+                    shown=scenario.shown(member),
+                    key=new_id(),
+                    consents=CONSENTS,
+                ),
             )
         scenario.round = run_with_failures("close signing", close_round, staff, round_id=scenario.round.id)
         digests = {

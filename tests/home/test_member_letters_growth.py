@@ -14,6 +14,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.requests import mailbox
 from portal.signoffs.rounds.closing import close_round
 from tests.signoffs.requests.helpers import anonymous_actor, client_with
+from tests.support.arguments import countersigning_arguments
 from tests.support.scenarios.office import LETTER
 from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_visitor import JANE, Visitor, circulate
@@ -53,8 +54,8 @@ def add_letter(app, office, stage, signer):
             office.staff,
             round_id=view.id,
             house=house,
-            accept_empty_annex=True,
             **digests,
+            **countersigning_arguments(accept_empty_annex=True),
         )
         issuance.seal_issue(office.staff, issue_id=issue.id, house=house)
 

@@ -22,6 +22,7 @@ from tests.browser.site import Site, site
 from tests.journeys.keyboard import KeyboardUser
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.signoffs.scenario import CONSENTS
+from tests.support.arguments import make_submitted
 from tests.support.audit.wishes import Wishes
 
 pytestmark = pytest.mark.browser
@@ -106,12 +107,14 @@ def test_member_can_lift_reservation_object_and_withdraw_by_keyboard(browser: Br
         db.run(
             submit_signoff,
             act,
-            round_id=round_id,
-            decision="approve_with_reservation",
-            shown=get_displayed_digests(ballot, act),
-            key=new_id(),
-            consents=CONSENTS,
-            reservation={"section_id": "demands", "text": "Milder."},
+            submitted=make_submitted(
+                round_id=round_id,
+                decision="approve_with_reservation",
+                shown=get_displayed_digests(ballot, act),
+                key=new_id(),
+                consents=CONSENTS,
+                reservation={"section_id": "demands", "text": "Milder."},
+            ),
         )
         assert perform(name, "Lift reservation", "Lift reservation").stands.reservation.state == "lifted"
     correct_typo(round_id)

@@ -31,6 +31,7 @@ from tests.faults.clients import hidden_fields
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import CONSENTS, start_of_minute
+from tests.support.arguments import countersigning_arguments
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.renames import rename_company
 
@@ -56,8 +57,9 @@ class Case:
             revision_digest=view.revision_digest,
             frame_digest=view.frame_digest,
             house=self.house,
-            entries=self.read_manifest() if manifest is None else manifest,
-            accept_empty_annex=True,
+            **countersigning_arguments(
+                entries=self.read_manifest() if manifest is None else manifest, accept_empty_annex=True
+            ),
         )
 
     def seal(self):

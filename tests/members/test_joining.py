@@ -25,6 +25,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.requests import mailbox
 from portal.signoffs.rounds.closing import close_round
 from tests.signoffs.requests.helpers import anonymous_actor
+from tests.support.arguments import countersigning_arguments
 from tests.support.scenarios.link_signer import read_secrets
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.voting_site import Site
@@ -156,8 +157,8 @@ def test_signer_who_answers_at_once_gets_five_emails(app, office, acme):
         office.staff,
         round_id=view.id,
         house=house,
-        accept_empty_annex=True,
         **digests,
+        **countersigning_arguments(accept_empty_annex=True),
     )
     issuance.seal_issue(office.staff, issue_id=issue.id, house=house)
     app.extensions["rensho-worker"]().drain()

@@ -30,6 +30,7 @@ from tests.signoffs.requests.helpers import (
     send_request,
     start_code_session,
 )
+from tests.support.arguments import circulation_arguments
 
 
 @pytest.fixture
@@ -95,7 +96,13 @@ def test_signer_of_an_unsent_letter_is_found_and_erased(app, make_scenario):
 def test_request_for_comments_is_exported_and_erased(app, make_scenario):
     draft = make_scenario(2, at=anonymous_actor().at)
     signers = [Signer("Tsubaki Films", "Kana Mori", EMAIL)]
-    db.run(sending.circulate_letter, draft.staff, letter_id=draft.letter_id, signers=signers)
+    db.run(
+        sending.circulate_letter,
+        draft.staff,
+        letter_id=draft.letter_id,
+        signers=signers,
+        **circulation_arguments(),
+    )
     start_code_session(latest_token())
     person = db.read(lambda session, _act: find_person(session, EMAIL), draft.staff)
     exported = db.read(data_export.export_personal_data, make_actor(Role.signatory, person_id=person.id))

@@ -28,6 +28,7 @@ from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.opening import add_to_roll
 from portal.signoffs.rounds.roll import digest_roll
 from portal.signoffs.tally import get_tally
+from tests.support.arguments import circulation_arguments
 from tests.support.scenarios.office import LINES
 
 pytestmark = pytest.mark.both_databases
@@ -158,8 +159,8 @@ def test_sending_or_circulating_at_strict_assurance_needs_step_up(office):
         office.send(act=no_step_up, strict=True)
     arguments = {"letter_id": office.letter.id, "signers": read_signer_table(LINES).signers, "strict": True}
     with pytest.raises(StepUpRequiredError):
-        db.run(sending.circulate_letter, no_step_up, **arguments)
-    db.run(sending.circulate_letter, office.staff, **arguments)
+        db.run(sending.circulate_letter, no_step_up, **circulation_arguments(**arguments))
+    db.run(sending.circulate_letter, office.staff, **circulation_arguments(**arguments))
     assert (list_mail(office), office.column("SELECT id FROM round")) == (["invitation"] * 2, [])
     assert get_assurance(office.send(strict=True).frame) == "strict"
     assert len(office.column("SELECT id FROM member")) == 4

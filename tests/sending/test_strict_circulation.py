@@ -7,6 +7,7 @@ from portal.campaigns.participation import ensure_joined
 from portal.core.permissions import Role
 from portal.sending.service import circulate_letter
 from portal.sending.signers import read_signer_table
+from tests.support.arguments import circulation_arguments
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.ways_in import acme
 from tests.support.sending.link_visitor import JANE, letter, read_mail
@@ -24,8 +25,7 @@ def circulate(acme, lines=LINES, **arguments):
         acme.staff,
         letter_id=acme.office.letter.id,
         signers=signers,
-        strict=True,
-        **arguments,
+        **circulation_arguments(strict=True, **arguments),
     )
     return read_mail(JANE)[count:]
 

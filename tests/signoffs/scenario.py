@@ -47,6 +47,7 @@ from portal.signoffs.rounds.freezing import freeze_for_issue
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.sign_on import supporters
 from tests.conftest import make_actor
+from tests.support.arguments import make_submitted
 from tests.support.db_snapshots import fill_or_restore
 
 AT = datetime(2026, 11, 21, 9, tzinfo=UTC)
@@ -119,12 +120,14 @@ class SignoffScenario:
         return db.run(
             submit_signoff,
             self.at(self.signatories[member_id], at),
-            round_id=self.round.id,
-            decision=decision,
-            shown=shown or self.shown(member_id),
-            key=key or new_id(),
-            consents=consents or CONSENTS,
-            **kw,
+            submitted=make_submitted(
+                round_id=self.round.id,
+                decision=decision,
+                shown=shown or self.shown(member_id),
+                key=key or new_id(),
+                consents=consents or CONSENTS,
+                **kw,
+            ),
         )
 
     def withdraw(self, member, *, key=None, at=None):

@@ -36,6 +36,7 @@ from portal.members.seats import service as seats
 from portal.members.seats.service import list_active_seats
 from portal.sending.service import circulate_letter
 from portal.signoffs.answers import company_names, later_naming, participation, preparation, reservations
+from portal.signoffs.answers.answer import Answer
 from portal.signoffs.answers.confirmation import check_link_answer
 from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.corrections import objections
@@ -65,6 +66,7 @@ from tests.signoffs.scenario import (
     make_submission,
     start_of_minute,
 )
+from tests.support.arguments import circulation_arguments, make_offline_entry, make_submitted
 from tests.support.refusals import find_unrefused
 from tests.support.scenarios import corrections, offline_answers
 from tests.support.scenarios.comments import get_passage, post_comment, set_sharing
@@ -97,9 +99,16 @@ def record_typed_works(scenario, shown):
     """Add a work to the first company's list, with a recorder that has no checks of its own."""
 
     def record(session, act):
-        answer = {"round_id": scenario.round.id, "member_id": scenario.member_ids[0], "key": new_id()}
-        rows = [WorkRow("Paper Harbour")]
-        typed_works.record_with_works(session, act, lambda *_, **__: None, rows, shown=shown, **answer)
+        entry = make_offline_entry(
+            decision="approve",
+            heard=None,
+            uploads=[],
+            round_id=scenario.round.id,
+            member_id=scenario.member_ids[0],
+            key=new_id(),
+            shown=shown,
+        )
+        typed_works.record_with_works(session, act, lambda *_: None, [WorkRow("Paper Harbour")], entry)
 
     db.run(record, scenario.staff)
 
@@ -171,7 +180,9 @@ def test_cancelled_round_takes_no_kind_of_answer(scenario):
     calls = {
         "sign": partial(scenario.sign, 0),
         "take part": in_round(scenario, participation.take_part, colleague),
-        "prepare": in_round(scenario, preparation.prepare_answer, colleague, decision="abstain", shown=shown),
+        "prepare": in_round(
+            scenario, preparation.prepare_answer, colleague, shown=shown, answer=Answer(decision="abstain")
+        ),
         "record": partial(record_answer, scenario),
         "record with works": partial(record_typed_works, scenario, shown),
         "confirm": partial(offline_answers.confirm, scenario, answer, second),
@@ -202,9 +213,8 @@ def test_no_kind_of_answer_covers_a_works_list_that_changed_since_it_was_shown(s
             scenario,
             preparation.prepare_answer,
             colleague,
-            decision="approve",
             shown=shown,
-            consents=CONSENTS,
+            answer=Answer(decision="approve", consents=CONSENTS),
         ),
         "record": partial(record_answer, scenario, shown=shown),
         "record with works": partial(record_typed_works, scenario, shown),
@@ -272,7 +282,8 @@ def test_link_refuses_a_stale_or_late_answer_before_a_code_is_sent(scenario):
 
     def check(shown):
         link = SimpleNamespace(round=scenario.now(), member_id=member_id, is_copy=False)
-        db.read(check_link_answer, system_actor(AT), link, key=new_id(), title="", latin_name="", shown=shown)
+        submitted = make_submitted(round_id=link.round.id, key=new_id(), decision="abstain", shown=shown)
+        db.read(check_link_answer, system_actor(AT), link, submitted, needs_title=False)
 
     with pytest.raises(StaleDataError):
         check(replace(shown, frame=OTHER_DIGEST))
@@ -285,7 +296,7 @@ def test_signing_needs_the_signers_role_and_a_step_up_for_what_was_shown(scenari
     scenario.open()
     signer, shown = get_signer(scenario, 0), scenario.shown(scenario.member_ids[0])
     answer = {"decision": "approve", "shown": shown, "key": new_id(), "consents": CONSENTS}
-    sign = partial(db.run, submit_signoff, round_id=scenario.round.id, **answer)
+    sign = partial(db.run, submit_signoff, submitted=make_submitted(round_id=scenario.round.id, **answer))
     for proof in (None, StepUpProof(Permission.signoff_place, "", AT)):
         with pytest.raises(StepUpRequiredError):
             sign(replace(signer, proof=proof))
@@ -315,8 +326,9 @@ def test_company_cannot_lift_or_read_another_companys_answer(scenario):
 def test_recording_an_answer_in_one_step_needs_step_up_and_typing_its_works_needs_a_role(scenario):
     scenario.open()
     member_id, staff = scenario.member_ids[0], scenario.staff
+    entry = SimpleNamespace(round_id=scenario.round.id, member_id=member_id)
     with pytest.raises(StepUpRequiredError):
-        in_round(scenario, offline.record_confirmed_answer, replace(staff, proof=None), member_id=member_id)()
+        db.run(offline.record_confirmed_answer, replace(staff, proof=None), entry, files=None)
     scenario.staff = replace(staff, roles=frozenset({Role.auditor}))
     with pytest.raises(Forbidden):
         record_typed_works(scenario, scenario.shown(member_id))
@@ -337,7 +349,13 @@ def test_nobody_is_asked_or_reminded_and_nothing_is_corrected_after_the_deadline
 
 def test_draft_that_changed_since_its_review_is_not_circulated(scenario):
     with pytest.raises(StaleDataError):
-        db.run(circulate_letter, scenario.staff, letter_id=scenario.letter_id, signers=[], seen=OTHER_DIGEST)
+        db.run(
+            circulate_letter,
+            scenario.staff,
+            letter_id=scenario.letter_id,
+            signers=[],
+            **circulation_arguments(seen=OTHER_DIGEST),
+        )
 
 
 def get_link_holder(scenario, member_id, *, for_supporter=False):

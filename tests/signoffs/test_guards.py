@@ -117,4 +117,4 @@ def test_recorded_answer_is_confirmed_only_as_shown_and_by_a_colleague(scenario,
         db.run(offline.confirm_offline_answer, colleague, heard_id=entry.id, shown=OUTDATED)
     monkeypatch.setattr(offline, "record_offline_answer", lambda *_arguments, **_answer: entry)
     with pytest.raises(Forbidden, match="Ask a colleague"):
-        db.run(offline.record_confirmed_answer, colleague, round_id=entry.round_id, member_id=entry.member_id)
+        db.run(offline.record_confirmed_answer, colleague, entry, files=scenario.files)

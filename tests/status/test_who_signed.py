@@ -28,6 +28,7 @@ from tests.application.rows import insert
 from tests.application.small_app import client_of
 from tests.letters.register.issued import issue_open_vote
 from tests.signoffs.scenario import CONSENTS, start_of_minute
+from tests.support.arguments import countersigning_arguments
 from tests.support.queued_mail import list_mail
 from tests.support.scenario_snapshots import run_or_restore
 from tests.support.scenarios.renames import rename_company
@@ -67,8 +68,8 @@ def add_signatures(issued):
         scenario.officers[0],
         round_id=view.id,
         house=house,
-        accept_empty_annex=True,
         **digests,
+        **countersigning_arguments(accept_empty_annex=True),
     )
     issuance.seal_issue(scenario.staff, issue_id=issue.id, house=house)
     return issue

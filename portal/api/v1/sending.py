@@ -31,6 +31,7 @@ from portal.drafting.imports.addressees import detect_addressee
 from portal.drafting.imports.reader import ImportedLetter
 from portal.letters.installation import Installation
 from portal.sending import service as sending
+from portal.sending.choices import LetterChoices, RequestOptions, RoundPlan
 from portal.sending.drafts import create_letter
 from portal.sending.matching import Match, match_signers
 from portal.sending.signers import MAX_SIGNERS, Signer
@@ -38,6 +39,7 @@ from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.rounds.roll import build_roll
+from portal.signoffs.rounds.terms import RoundTerms
 
 api = OperationGroup("sending", msg("Signature requests"))
 
@@ -204,15 +206,22 @@ def send_for_signature(
         issuers = [
             match.key for match, entry in zip(matches, body.signers, strict=True) if entry.joint_issuer
         ]
+    plan = RoundPlan(
+        body.rule,
+        RoundTerms(body.deadline, body.visibility, body.officers_needed),
+        seal=SealFacts(sealer.not_after, sealer.problem(act.at), sealer.limitation),
+        accept_typed_signatories=body.accept_typed_signatories,
+        pause_at_deadline=body.pause_at_deadline,
+    )
     with _reject_step_up():
         view = sending.send_for_signature(
             session,
             act,
             letter_id=letter.id,
             signers=signers,
-            issuers=issuers,
-            seal=SealFacts(sealer.not_after, sealer.problem(act.at), sealer.limitation),
-            **body.model_dump(include={*Opening.model_fields, "message", "note", "copy_colleagues"}),
+            plan=plan,
+            choices=LetterChoices(seen=None, note=body.note, issuers=issuers),
+            options=RequestOptions(message=body.message, copy_colleagues=body.copy_colleagues),
         )
     return SentLetter.of(
         view,

@@ -70,8 +70,8 @@ def _find_composition_errors(
     """Add *steps* in turn to a placeholder letter, and assign each new error to the step that caused it."""
     errors: StepErrors = {}
     trial = _build_placeholder_brief(brief)
-    answers = {name: getattr(brief, name) for step in steps for name in _COMPOSED_FIELDS[step]}
-    if not steps or not _compose(replace(trial, **answers), clauses, on):
+    entered = {name: getattr(brief, name) for step in steps for name in _COMPOSED_FIELDS[step]}
+    if not steps or not _compose(replace(trial, **entered), clauses, on):
         return errors  # The usual case needs only one composition.
     # Errors in the placeholder letter come from the library. The law step reports them once it is answered.
     baseline = [] if WizardStep.law in steps else _compose(trial, clauses, on)

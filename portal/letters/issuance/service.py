@@ -40,6 +40,7 @@ from portal.letters import supplements
 from portal.letters.dto import EditionView, IssueView
 from portal.letters.installation import Installation
 from portal.letters.issuance import archive
+from portal.letters.issuance.confirmations import IssueConfirmations, OfficerReview
 from portal.letters.issuance.emails import notify_issued
 from portal.letters.issuance.preview import MAX_INLINE_WORKS
 from portal.letters.issuance.snapshot import (
@@ -131,18 +132,13 @@ def reserve_issue(
     *keep* has the ``target`` of each finding whose passage stays in the letter.
     """
     require_permission(act, Permission.letter_issue, about=step_up_binding(letter_id))
-    return _reserve(
-        session,
-        act,
-        letter_id,
-        house,
-        changes_digest,
+    confirmed = IssueConfirmations(
         accept_overdue=accept_overdue,
-        entries=entries,
         accept_empty_annex=accept_empty_annex,
         accept_restored=accept_restored,
         keep=keep,
     )
+    return _reserve(session, act, letter_id, house, confirmed, changes_digest=changes_digest, entries=entries)
 
 
 def countersign_and_issue(
@@ -153,27 +149,21 @@ def countersign_and_issue(
     revision_digest: str,
     frame_digest: str,
     house: Installation,
-    changes_digest: str | None = None,
-    accept_overdue: bool = False,
-    entries: str | None = None,
-    accept_empty_annex: bool = False,
-    accept_restored: bool = False,
-    keep: Collection[str] = (),
-    translations: Mapping[str, str] | None = None,
-    include_lists: Collection[str] = (),
+    review: OfficerReview,
+    confirmed: IssueConfirmations,
 ) -> IssueView | None:
     """Countersign a letter and, if that was the last signature needed, reserve it in the same transaction.
 
     Return the issue, or None if there is none yet. Only the signature that completes the countersigning
     issues the letter: an officer gains no general permission to issue. A repeated call changes nothing.
     Raise the errors of `countersign_letter` and `reserve_issue`; the signature is then not recorded either.
-    Late signatures that are missing from the manifest *entries* are left for the next supplement.
+    Late signatures that are missing from the displayed manifest are left for the next supplement.
     """
     binding = step_up_binding(round_id, revision_digest, frame_digest)
     require_permission(act, Permission.countersignature_place, about=binding)
     campaigns.lock_campaign(session, signoffs.get_round_unchecked(session, round_id).campaign_id)
-    if entries:
-        deferral.defer_newcomers(session, act, round_id, entries)
+    if review.entries:
+        deferral.defer_newcomers(session, act, round_id, review.entries)
     closing.close_if_finished(session, act, round_id=round_id)
     before = signoffs.get_round_unchecked(session, round_id)
     after = countersign_letter(
@@ -182,23 +172,14 @@ def countersign_and_issue(
         round_id=round_id,
         revision_digest=revision_digest,
         frame_digest=frame_digest,
-        changes_digest=changes_digest,
-        entries=entries,
-        translations=translations,
-        include_lists=include_lists,
-        keep=keep,
+        changes_digest=review.changes_digest,
+        entries=review.entries,
+        translations=review.translations,
+        include_lists=review.include_lists,
+        keep=confirmed.keep,
     )
     if after != before.countersigning and after.state == "complete":
-        return _reserve(
-            session,
-            act,
-            before.letter_id,
-            house,
-            accept_overdue=accept_overdue,
-            accept_empty_annex=accept_empty_annex,
-            accept_restored=accept_restored,
-            keep=keep,
-        )
+        return _reserve(session, act, before.letter_id, house, confirmed)
     return find_letter_issue(session, before.letter_id)
 
 
@@ -207,12 +188,9 @@ def _reserve(
     act: Actor,
     letter_id: str,
     house: Installation,
-    changes_digest: str | None = None,
+    confirmed: IssueConfirmations,
     *,
-    accept_overdue: bool,
-    accept_empty_annex: bool,
-    accept_restored: bool,
-    keep: Collection[str] = (),
+    changes_digest: str | None = None,
     entries: str | None = None,
 ) -> IssueView:
     require_no_hold(session)
@@ -229,12 +207,12 @@ def _reserve(
             )
         return build_issue_view(session, existing)
     reject_blocking(preflight.check_seal(house, act.at, is_final=True))  # Before the costly record is built.
-    checked = preflight.check_snapshot(session, act, snapshot, house, keep)
+    checked = preflight.check_snapshot(session, act, snapshot, house, confirmed.keep)
     reject_blocking(
-        finding for finding in checked.findings if not (accept_overdue and finding.code == OVERDUE)
+        finding for finding in checked.findings if not (confirmed.accept_overdue and finding.code == OVERDUE)
     )
     if (
-        not (accept_empty_annex or original)
+        not (confirmed.accept_empty_annex or original)
         and checked.record["schedule"]
         and not list_edition_works(checked.record, list_editions(checked.record)[0], checked.works)
     ):
@@ -242,7 +220,11 @@ def _reserve(
             msg("The annex lists no works. Confirm that you want to issue the letter anyway.")
         )
     opened_at = signoffs.get_round_unchecked(session, snapshot.round_id).opened_at
-    if not accept_restored and house.log_key.series and recovery.find_recovery_since(session, opened_at):
+    if (
+        not confirmed.accept_restored
+        and house.log_key.series
+        and recovery.find_recovery_since(session, opened_at)
+    ):
         raise StaleDataError(
             msg("This letter was restored from a backup. Confirm that you have checked its signatures.")
         )

@@ -35,6 +35,7 @@ from portal.members.registry.service import get_default_country
 from portal.members.views.contacts import decide_name
 from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
+from portal.sending.choices import LetterChoices, RequestOptions
 from portal.sending.drafts import list_signers
 from portal.sending.email_preview import preview_requests
 from portal.sending.forms import CUSTOM_THRESHOLD, NO_THRESHOLD, THRESHOLD_LABELS, ReviewForm
@@ -367,35 +368,33 @@ def _submit(act: Actor, form: ReviewForm, letter_review: Review, rule: dict[str,
         raise ValidationError([FieldError("accept_moved_annexes", message)])
     shown_digest = form.seen.data or ""
     form.bind_to("send letter", shown_digest)
-    arguments: dict[str, Any] = {
-        "terms": Terms(
-            rule,
-            form.entered_terms,
-            (form.message.data or "").strip(),
-            form.get_link_choice(),
-            numbered_requests=_confirm_requests(act, form, letter_review),
-            copy_colleagues=form.copy_colleagues.data if _offers_copies(letter_review) else None,
-        ),
-        "letter_id": letter_review.letter.id,
-        "signers": [match.signer for match in letter_review.matches],
-        "note": form.note.data or "",
-        "strict": bool(form.strict.data),
-        "seen": shown_digest,
-        "about": form.about,
-        "letter_options": form.get_letter_options(),
-        "order_rule": form.order_rule.data,
-        "issuers": form.get_issuers(),
-        "appoint": form.appoint.data or [],
-        "account_choice": form.get_account_choice(),
-        "missing_names": {
+    terms = Terms(
+        rule,
+        form.entered_terms,
+        (form.message.data or "").strip(),
+        form.get_link_choice(),
+        numbered_requests=_confirm_requests(act, form, letter_review),
+        copy_colleagues=form.copy_colleagues.data if _offers_copies(letter_review) else None,
+    )
+    choices = LetterChoices(
+        seen=shown_digest,
+        note=form.note.data or "",
+        strict=bool(form.strict.data),
+        letter_options=form.get_letter_options(),
+        order_rule=form.order_rule.data,
+        issuers=form.get_issuers(),
+        missing_names={
             missing: form.entries.get(f"missing_name_{missing.key}", "")
             for missing in list_missing_names(letter_review)
         },
-    }
+    )
+    options = RequestOptions(
+        about=form.about, appoint=form.appoint.data or [], account_choice=form.get_account_choice()
+    )
     if _needs_step_up(act, form, letter_review) or _changes_accounts(form, letter_review):
         act = form.verify_step_up()
     if "circulate" in request.form:
-        db.run(circulate_on_terms, act, review=letter_review, **arguments)
+        db.run(circulate_on_terms, act, review=letter_review, terms=terms, choices=choices, options=options)
         message = describe_sending(msg("Draft circulated for comments."))
         if _was_already_circulated(act, letter_review):
             message = msg("Everyone has already been asked to comment on this draft, so no emails were sent.")
@@ -403,10 +402,12 @@ def _submit(act: Actor, form: ReviewForm, letter_review: Review, rule: dict[str,
     round_ = db.run(
         send_on_terms,
         act,
+        review=letter_review,
+        terms=terms,
+        choices=choices,
+        options=options,
         seal=get_hooks().describe_seal(act.at),
         accept_typed_signatories=bool(form.accept_typed_signatories.data),
-        pause_at_deadline=True,
-        **arguments,
     )
     message = (
         describe_sending(msg("Letter sent for signature."))

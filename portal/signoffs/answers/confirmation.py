@@ -9,7 +9,7 @@ the company.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from sqlalchemy.orm import Session
@@ -23,6 +23,7 @@ from portal.core.i18n.messages import msg
 from portal.drafting import service as drafting
 from portal.members.registry.membership import is_former_member
 from portal.signoffs import preconditions
+from portal.signoffs.answers.answer import Answer, SubmittedAnswer
 from portal.signoffs.answers.entry import (
     get_printed_signer,
     may_print_signer,
@@ -47,7 +48,7 @@ from portal.signoffs.answers.service import submit_signoff
 from portal.signoffs.answers.signing_page import find_waiting_answer, may_have_signed
 from portal.signoffs.disclosure.notices import mentions_offered_title
 from portal.signoffs.dto import ReceiptView, RoundView
-from portal.signoffs.models import APPROVALS, Round
+from portal.signoffs.models import Round
 from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.requests.grants import declare_authority, is_outdated_suggestion
 from portal.signoffs.rounds.frame import has_schedule
@@ -68,112 +69,101 @@ class ConfirmationRequiredError(Conflict):
         super().__init__(msg("Check your answer, then send it again."))
 
 
+@dataclass(frozen=True, kw_only=True)
+class PageKnowledge:
+    """What the signer's page knew about the company's earlier answers and lists."""
+
+    earlier: str
+    """A result of `digest_earlier`, or `UNSEEN`."""
+    seen_answer: str
+    """The id of the company's last sign-off when the page was shown, "none", or "" if it could not know."""
+    asks_list: bool
+    """Whether a link's signer must first see an earlier list that the company could reuse."""
+
+
 def digest_earlier(consents: Mapping[str, Any] | None) -> str:
     """Return the ``earlier`` value of a page that has taken these earlier consents into account."""
     return digest_of(consents and dict(consents))
 
 
 def check_link_answer(
-    session: Session,
-    act: Actor,
-    /,
-    link: LinkView,
-    *,
-    key: str,
-    title: str,
-    latin_name: str,
-    needs_title: bool = False,
-    **answer: Any,
+    session: Session, act: Actor, link: LinkView, submitted: SubmittedAnswer, *, needs_title: bool
 ) -> None:
     """Raise the error that `submit_answer` would raise, as far as a link without a code may know.
 
     *needs_title* means that the form required a job title. Other clients may rely on one given before.
     """
-    view = link.round
+    view, answer, signer = link.round, submitted.answer, submitted.signer
     assert view is not None  # A draft takes no answers.
     if link.is_copy or is_former_member(session, link.member_id):
         raise Forbidden(msg("Only your company’s signer can sign this letter."))
-    if is_answer_recorded(session, view.id, link.member_id, key):
+    if is_answer_recorded(session, view.id, link.member_id, submitted.key):
         return  # The response was lost. Lead to the receipt, even if this answer closed the round.
     preconditions.require_open(view, act)
     preconditions.require_current(
-        view, preconditions.SubmissionRef(), replace(answer["shown"], submission=None)
+        view, preconditions.SubmissionRef(), replace(submitted.shown, submission=None)
     )
-    approves = answer["decision"] in APPROVALS
-    name = link.name
-    if (approves and not name) or answer.get("signer_name", "").strip():
-        name = parse_signer_name(answer.get("signer_name", ""))
+    approves, name = answer.approves, link.name
+    if (approves and not name) or signer.name.strip():
+        name = parse_signer_name(signer.name)
     is_title_optional = link.may_have_title or may_have_signed(view, is_supporter=link.for_supporter)
-    if approves and (needs_title or not (link.name and is_title_optional)) and not title.strip():
+    if approves and (needs_title or not (link.name and is_title_optional)) and not signer.job_title.strip():
         raise ValidationError([FieldError("title", msg("Enter your job title."))])
+    decision = preconditions.parse_decision(answer.decision)
     consents, _ = preconditions.validate_answer_content(
-        session,
-        view,
-        preconditions.parse_decision(answer["decision"]),
-        answer["consents"],
-        answer["reason"],
-        answer["reservation"],
-        member_id=link.member_id,
+        session, view, decision, answer.consents, answer.reason, answer.reservation, member_id=link.member_id
     )
     naming = consents.naming if consents else None
-    parse_printed_person(view.frame, link.member_id, naming, answer.get("printed_person"))
+    parse_printed_person(view.frame, link.member_id, naming, answer.printed_person)
     if approves and wants_latin_name(get_printed_signer(view.frame, link.member_id, name), view.subject):
-        parse_latin_name(latin_name)
-    parse_english_title(answer.get("english_title", "") if approves else "")
+        parse_latin_name(signer.latin_name or "")
+    parse_english_title(signer.english_title if approves else "")
 
 
 def submit_answer(
-    session: Session,
-    act: Actor,
-    /,
-    *,
-    round_id: str,
-    title: str,
-    earlier: str,
-    asks_list: bool = False,
-    seen_answer: str = "",
-    **answer: Any,
+    session: Session, act: Actor, submitted: SubmittedAnswer, known: PageKnowledge
 ) -> ReceiptView:
-    """Record a requested signer's job title, then call `submit_signoff` with *answer*.
+    """Record a requested signer's job title, then call `submit_signoff`.
 
-    A link's form may leave *title* empty to keep the one declared before.
-    Raises `ConfirmationRequiredError`, and the errors of `submit_signoff`.
-    With *asks_list*, a link's signer must first see an earlier list that the company could reuse.
-    *seen_answer* is the id of the company's last sign-off when the page was shown, or "none". If it is given,
-    a colleague's later, different decision raises `StaleDataError`.
+    A link's form may leave the job title empty to keep the one declared before.
+    Raises `ConfirmationRequiredError`, the errors of `submit_signoff`, and `StaleDataError` if a colleague
+    has decided differently since the answer that the page knew.
     """
-    approves, title = answer["decision"] in APPROVALS, " ".join(title.split())
-    if seen_answer or approves:
+    round_id, approves = submitted.round_id, submitted.answer.approves
+    title, is_unseen = " ".join(submitted.signer.job_title.split()), known.earlier == UNSEEN
+    if known.seen_answer or approves:
         row = db.lock_row_shared(session, Round, round_id)
         # Lock the roll entry now, so that no colleague answers between this check and the sign-off.
         member_id = preconditions.lock_roll_entry(session, act, row).member_id
         view = build_round_view(session, row)
-        if seen_answer:
-            _require_answer_seen(session, act, view, member_id, seen_answer, answer)
-        must_choose = asks_list and earlier == UNSEEN and find_list_to_offer(session, act, view, member_id)
+        if known.seen_answer:
+            _require_answer_seen(session, act, view, member_id, known.seen_answer, submitted)
+        must_choose = known.asks_list and is_unseen and find_list_to_offer(session, act, view, member_id)
         if (
             approves
             and (
                 must_choose
-                or _needs_confirmation(session, act, view, member_id, answer, title=title, earlier=earlier)
+                or _needs_confirmation(
+                    session, act, view, member_id, submitted, title=title, earlier=known.earlier
+                )
             )
-            and not is_answer_recorded(session, round_id, member_id, answer["key"])
+            and not is_answer_recorded(session, round_id, member_id, submitted.key)
         ):
             raise ConfirmationRequiredError
-    if approves and earlier == UNSEEN:
+    if approves and is_unseen:
         title = title or act.authority
     declare_authority(session, act, round_id=round_id, title=title, required=approves)
-    return submit_signoff(session, act, round_id=round_id, job_title=title, **answer)
+    return submit_signoff(session, act, replace(submitted, signer=replace(submitted.signer, job_title=title)))
 
 
 def _require_answer_seen(
-    session: Session, act: Actor, view: RoundView, member_id: str, seen: str, answer: Mapping[str, Any]
+    session: Session, act: Actor, view: RoundView, member_id: str, seen: str, submitted: SubmittedAnswer
 ) -> None:
     signoffs = list_round_signoffs(session, view, member_id)
-    if not signoffs or signoffs[-1].id == seen or signoffs[-1].decision == answer["decision"]:
+    if not signoffs or signoffs[-1].id == seen or signoffs[-1].decision == submitted.answer.decision:
         return
     is_own = signoffs[-1].act["evidence"]["person"]["id"] == act.person_id
-    if not is_own and not is_answer_recorded(session, view.id, member_id, answer["key"]):
+    if not is_own and not is_answer_recorded(session, view.id, member_id, submitted.key):
         raise StaleDataError(ANSWER_CHANGED_MESSAGE)
 
 
@@ -194,60 +184,59 @@ def _needs_confirmation(
     act: Actor,
     view: RoundView,
     member_id: str,
-    answer: Mapping[str, Any],
+    submitted: SubmittedAnswer,
     *,
     title: str,
     earlier: str,
 ) -> bool:
-    last = get_earlier_consents(session, view, member_id)
-    if earlier != digest_earlier(last) and narrow_consents(answer["consents"], last) != answer["consents"]:
+    answer, last = submitted.answer, get_earlier_consents(session, view, member_id)
+    if earlier != digest_earlier(last) and narrow_consents(answer.consents, last) != answer.consents:
         return True
     if earlier != UNSEEN:
         return False
     if is_outdated_suggestion(session, act, title) or find_overruled_answer(session, view, member_id, answer):
         return True
-    if not answer.get("signer_name", "").strip() and get_last_corrected_name(session, act, member_id):
+    if not submitted.signer.name.strip() and get_last_corrected_name(session, act, member_id):
         return True
-    if _has_unseen_details(session, act, view, member_id, title, answer) or _would_be_featured(
+    if _has_unseen_details(session, act, view, member_id, title, submitted) or _would_be_featured(
         session, view, member_id, answer
     ):
         return True
-    if answer["consents"]["naming"] != "public" and mentions_offered_title(session, view, member_id):
+    if answer.consents["naming"] != "public" and mentions_offered_title(session, view, member_id):
         return True
     submission = preconditions.get_current_submission(session, view.campaign_id, member_id)
-    return not (title or act.authority) or (submission.works > 0 and not answer["shown"].submission)
+    return not (title or act.authority) or (submission.works > 0 and not submitted.shown.submission)
 
 
 def find_overruled_answer(
-    session: Session, view: RoundView, member_id: str, answer: Mapping[str, Any]
+    session: Session, view: RoundView, member_id: str, answer: Answer
 ) -> PreparedAnswerView | None:
     """Return the waiting prepared answer, if the approval *answer* decides differently or allows more."""
     if (prepared := find_waiting_answer(session, view, member_id)) is None:
         return None
-    allows_more = narrow_consents(answer["consents"], prepared.content["consents"]) != answer["consents"]
-    return prepared if allows_more or prepared.content["decision"] != answer["decision"] else None
+    allows_more = narrow_consents(answer.consents, prepared.content["consents"]) != answer.consents
+    return prepared if allows_more or prepared.content["decision"] != answer.decision else None
 
 
-def _would_be_featured(session: Session, view: RoundView, member_id: str, answer: Mapping[str, Any]) -> bool:
-    if answer["consents"]["naming"] == "unnamed" or not view.frame.get("coalition", {}).get("flagships"):
+def _would_be_featured(session: Session, view: RoundView, member_id: str, answer: Answer) -> bool:
+    if answer.consents["naming"] == "unnamed" or not view.frame.get("coalition", {}).get("flagships"):
         return False
     document = drafting.load_revision(session, view.revision_id).document
     return find_featured_sentence(session, view.campaign_id, view.frame, document, member_id) is not None
 
 
 def _has_unseen_details(
-    session: Session, act: Actor, view: RoundView, member_id: str, title: str, answer: Mapping[str, Any]
+    session: Session, act: Actor, view: RoundView, member_id: str, title: str, submitted: SubmittedAnswer
 ) -> bool:
     """Return True if a link's form left empty a remembered detail that the letter would print."""
-    is_printed = may_print_signer(view.frame, member_id, answer["consents"]["naming"])
-    if not is_printed or answer.get("printed_person") is not None:
+    answer, entry = submitted.answer, submitted.signer
+    is_printed = may_print_signer(view.frame, member_id, answer.consents["naming"])
+    if not is_printed or answer.printed_person is not None:
         return False
     if not title or get_last_printed_person(session, view.letter_id, member_id):
         return True
-    signer = get_printed_signer(view.frame, member_id, answer.get("signer_name") or act.person_name)
-    remembered = {
-        "latin_name": get_last_latin_name(session, view.letter_id, member_id, signer),
-        "english_title": get_last_english_title(session, view.letter_id, member_id, title),
-    }
-    is_left_empty = any(value and not answer.get(name) for name, value in remembered.items())
+    signer = get_printed_signer(view.frame, member_id, entry.name or act.person_name)
+    latin_name = get_last_latin_name(session, view.letter_id, member_id, signer)
+    english_title = get_last_english_title(session, view.letter_id, member_id, title)
+    is_left_empty = bool((latin_name and not entry.latin_name) or (english_title and not entry.english_title))
     return is_left_empty and wants_latin_name(signer, view.subject)

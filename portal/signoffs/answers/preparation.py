@@ -25,6 +25,7 @@ from portal.core.permissions import Permission, Role
 from portal.identity.people.service import get_people
 from portal.members.registry.service import find_association
 from portal.signoffs import emails
+from portal.signoffs.answers.answer import Answer
 from portal.signoffs.answers.entry import parse_printed_person
 from portal.signoffs.consents import Consents
 from portal.signoffs.models import Decision, PreparedAnswer, Round
@@ -74,20 +75,11 @@ def serialize_answer(
 
 
 def prepare_answer(
-    session: Session,
-    act: Actor,
-    *,
-    round_id: str,
-    decision: Decision | str,
-    shown: DisplayedDigests,
-    consents: Mapping[str, Any] | None = None,
-    reason: str = "",
-    reservation: Mapping[str, str] | None = None,
-    printed_person: Mapping[str, str] | None = None,
+    session: Session, act: Actor, *, round_id: str, answer: Answer, shown: DisplayedDigests
 ) -> PreparedAnswerView:
     """Store a non-binding answer for a signatory, superseding any earlier one.
 
-    An incomplete, stale or late answer raises the same errors as in `submit_signoff`. *printed_person* is
+    An incomplete, stale or late answer raises the same errors as in `submit_signoff`. The printed person is
     only offered to the signatory, who declares it and may change it even under the two-person rule.
     """
     require_permission(act, Permission.answer_prepare, member_id=act.member_id)
@@ -95,16 +87,16 @@ def prepare_answer(
     line = lock_roll_entry(session, act, row, to_prepare=True)
     if act.person_id is None:
         raise Forbidden(msg("Sign in with a user account to prepare an answer."))
-    decision = parse_decision(decision)
+    decision = parse_decision(answer.decision)
     view = build_round_view(session, row)
     require_open(view, act)
     require_current(view, get_current_submission(session, view.campaign_id, line.member_id), shown)
     parsed_consents, objection = validate_answer_content(
-        session, view, decision, consents, reason, reservation, member_id=line.member_id
+        session, view, decision, answer.consents, answer.reason, answer.reservation, member_id=line.member_id
     )
     naming = parsed_consents.naming if parsed_consents else None
-    printed = parse_printed_person(view.frame, line.member_id, naming, printed_person)
-    content = serialize_answer(decision, parsed_consents, reason, objection)
+    printed = parse_printed_person(view.frame, line.member_id, naming, answer.printed_person)
+    content = serialize_answer(decision, parsed_consents, answer.reason, objection)
     content |= {"printed": printed} if printed else {}
     prepared = store_preparation(session, act, round_id, content, shown.as_json())
     recipients = list_round_recipients(session, round_id, [line.member_id], Role.signatory)

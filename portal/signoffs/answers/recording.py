@@ -53,7 +53,7 @@ class NewSignoff:
 
     ``authority`` comes from `require_live_seat`. ``evidence`` holds any of the optional arguments of
     `build_signoff_document`: ``prepared``, ``recorded``, ``after_number``, ``printed`` and ``voided``.
-    For ``is_confirmed``, see `store_signoffs`. ``company_name`` is as in `submit_signoff`.
+    For ``is_confirmed``, see `store_signoffs`. ``company_name`` is as in `SubmittedAnswer`.
     ``requested_name`` is the name that the signer corrected, if any.
     """
 

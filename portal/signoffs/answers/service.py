@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any
 
 from sqlalchemy.orm import Session
@@ -15,6 +15,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.signoffs import emails, tally
 from portal.signoffs.answers import merged_entries, preparation
+from portal.signoffs.answers.answer import Answer, SignerEntry, SubmittedAnswer
 from portal.signoffs.answers.entry import (
     add_english_title,
     add_latin_name,
@@ -53,112 +54,52 @@ from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.rounds.closing import close_if_past_deadline
 from portal.signoffs.rounds.frame import restrict_to_supporter
-from portal.signoffs.rounds.queries import (
-    build_round_view,
-)
+from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.rounds.returning import return_if_quorum_lost
 from portal.signoffs.seat_check import require_live_seat
 
 
-@dataclass(frozen=True)
-class _Answer:
-    """An answer as it was submitted, before validation. See `submit_signoff`."""
-
-    decision: Decision
-    consents: Mapping[str, Any] | None
-    reason: str
-    reservation: Mapping[str, str] | None
-
-
-@dataclass(frozen=True)
-class _SignerEntry:
-    """How the signer asked to appear in the letter. ``other_person`` comes from `parse_printed_person`."""
-
-    digest: str
-    job_title: str
-    latin_name: str | None
-    english_title: str
-    other_person: Mapping[str, Any]
-    name: str
-
-
-def submit_signoff(
-    session: Session,
-    act: Actor,
-    *,
-    round_id: str,
-    decision: Decision | str,
-    shown: DisplayedDigests,
-    key: str,
-    consents: Mapping[str, Any] | None = None,
-    reason: str = "",
-    reservation: Mapping[str, str] | None = None,
-    entry: str = "",
-    latin_name: str | None = None,
-    english_title: str = "",
-    printed_person: Mapping[str, str] | None = None,
-    company_name: str | None = None,
-    job_title: str = "",
-    passages: Sequence[str] = (),
-    signer_name: str = "",
-) -> ReceiptView:
+def submit_signoff(session: Session, act: Actor, submitted: SubmittedAnswer) -> ReceiptView:
     """Record the member's sign-off, superseding any earlier one, and return the receipt.
 
-    *shown* holds the digests of the revision, frame, works submission and consent wording that were
-    displayed. *key* is an idempotency key: resubmitting the same form returns the same receipt. *consents*
-    applies to approvals, *reservation* (``section_id``, ``text``) to an approval with a reservation, and
-    *reason* to a decline. *entry* is the digest of the displayed `PrintedEntry`; without it, the letter
-    prints no signer or logo for the member, unless that is a joint issuer. *latin_name* is the signer's name
-    in Latin script; None keeps the one that the signer gave before. *printed_person* is printed instead of
-    the signer: see `parse_printed_person`. *company_name* is the displayed `digest_name`; None means the
-    current name, and "" leaves a corrected name to be confirmed separately. *job_title* is recorded with an
-    approval; without it, the letter prints the account's. *passages* are the digests of the passages that
-    the signer was told will stay in the letter. *signer_name* corrects a requested signer's name for this
-    answer only. An approval requires it if the request named nobody.
-
     Raises `NotFound` if the member is not on the roll, `StaleDataError` if the displayed content has changed
-    or *key* was used for a different answer, `Conflict` if the round no longer accepts answers, and
+    or the key was used for a different answer, `Conflict` if the round no longer accepts answers, and
     `ValidationError` if the answer is incomplete.
     """
-    binding = receipt_document.build_signoff_binding(round_id, shown)
+    answer, signer = submitted.answer, submitted.signer
+    binding = receipt_document.build_signoff_binding(submitted.round_id, submitted.shown)
     require_permission(act, Permission.signoff_place, member_id=act.member_id, about=binding)
     # Take a shared lock: members can sign concurrently, while a tally waits for all of them.
-    row = db.lock_row_shared(session, Round, round_id)
+    row = db.lock_row_shared(session, Round, submitted.round_id)
     line = lock_roll_entry(session, act, row)
-    decision = parse_decision(decision)
-    answer = _Answer(decision, consents, reason, reservation)
-    fitted = fit_consents(consents or {}, row.frame["addressee"])
+    decision = parse_decision(answer.decision)
+    fitted = fit_consents(answer.consents, row.frame["addressee"])
     naming = fitted.get("naming") if decision in APPROVALS else None
-    other = parse_printed_person(row.frame, line.member_id, naming, printed_person)
-    if receipt := find_receipt_by_key(session, line, key):
+    other = parse_printed_person(row.frame, line.member_id, naming, answer.printed_person)
+    if receipt := find_receipt_by_key(session, line, submitted.key):
         answer = replace(answer, consents=fit_corrections(session, row.revision_id, fitted))
-        _require_same_answer(receipt.signoff, answer, None if printed_person is None else other)
+        _require_same_answer(receipt.signoff, answer, None if answer.printed_person is None else other)
         return receipt
     name = act.person_name
-    if act.grant and (signer_name.strip() or (act.grant.needs_name and decision in APPROVALS)):
-        name = parse_signer_name(signer_name)
+    if act.grant and (signer.name.strip() or (act.grant.needs_name and decision in APPROVALS)):
+        name = parse_signer_name(signer.name)
     if act.grant and act.grant.needs_name:
         act = replace(act, person_name=name)
-    new = _validate_answer(session, act, row, line, answer, shown=shown, key=key)
-    signer = _SignerEntry(entry, job_title, latin_name, english_title, other, name)
-    new = _add_signer_entry(session, act, new, signer, naming)
-    new = replace(new, company_name=company_name, passages=passages if new.consents else ())
+    new = _validate_answer(session, act, row, line, submitted)
+    new = _add_signer_entry(session, act, new, replace(signer, name=name), naming, other)
+    new = replace(
+        new, company_name=submitted.company_name, passages=submitted.passages if new.consents else ()
+    )
     new = replace(new, requested_name="" if name == act.person_name else act.person_name)
     return record_signoff(session, replace(act, person_name=name), new)
 
 
 def _validate_answer(
-    session: Session,
-    act: Actor,
-    row: Round,
-    line: RollEntry,
-    answer: _Answer,
-    *,
-    shown: DisplayedDigests,
-    key: str,
+    session: Session, act: Actor, row: Round, line: RollEntry, submitted: SubmittedAnswer
 ) -> NewSignoff:
     """Check the signer's authority, the round, the content and the two-person rule, in that order."""
-    decision, reason = answer.decision, answer.reason
+    answer, shown = submitted.answer, submitted.shown
+    decision, reason = parse_decision(answer.decision), answer.reason
     authority = require_live_seat(
         session, act, Permission.signoff_place, binding=decision in APPROVALS, frame=row.frame
     )
@@ -176,7 +117,7 @@ def _validate_answer(
         round=view,
         line=line,
         decision=decision,
-        key=key,
+        key=submitted.key,
         submission=submission,
         consents=parsed_consents,
         reason=reason if decision is Decision.decline else "",  # It may be left over from another choice.
@@ -188,18 +129,26 @@ def _validate_answer(
 
 
 def _add_signer_entry(
-    session: Session, act: Actor, new: NewSignoff, signer: _SignerEntry, naming: str | None
+    session: Session,
+    act: Actor,
+    new: NewSignoff,
+    signer: SignerEntry,
+    naming: str | None,
+    other_person: Mapping[str, Any],
 ) -> NewSignoff:
-    """Return *new* with the validated job title and the entry that the letter will print."""
+    """Return *new* with the validated job title and the entry that the letter will print.
+
+    *other_person* comes from `parse_printed_person`.
+    """
     view, member_id = new.round, new.line.member_id
-    is_printed = may_print_signer(view.frame, member_id, naming) and not signer.other_person
+    is_printed = may_print_signer(view.frame, member_id, naming) and not other_person
     title = parse_job_title(signer.job_title, is_printed=is_printed) if new.consents else ""
     printed = confirm_entry(
         session, act, view.frame, signer.digest, new.consents, new.authority, title=title, name=signer.name
     )
     printed = add_latin_name(session, view, member_id, printed, signer.latin_name)
     printed = add_english_title(session, view, member_id, printed, signer.english_title)
-    evidence = {**new.evidence, "printed": {**(printed or {}), **signer.other_person} or None}
+    evidence = {**new.evidence, "printed": {**(printed or {}), **other_person} or None}
     return replace(new, job_title=title, evidence=evidence)
 
 
@@ -223,17 +172,17 @@ def _require_answerable(
     return submission
 
 
-def _require_same_answer(recorded: SignoffView, answer: _Answer, printed: Mapping[str, Any] | None) -> None:
+def _require_same_answer(recorded: SignoffView, answer: Answer, printed: Mapping[str, Any] | None) -> None:
     """Raise `StaleDataError` if a resubmitted form differs from the answer it already recorded."""
-    objection = None
-    if answer.decision is Decision.approve_with_reservation:
+    decision, objection = parse_decision(answer.decision), None
+    if decision is Decision.approve_with_reservation:
         objection = {name: " ".join(text.split()) for name, text in (answer.reservation or {}).items()}
     parsed_consents = (
-        parse_consents(answer.consents or {}, with_listing=recorded.consents.listing is not None)
-        if recorded.consents is not None and recorded.decision is answer.decision
+        parse_consents(answer.consents, with_listing=recorded.consents.listing is not None)
+        if recorded.consents is not None and recorded.decision is decision
         else None
     )
-    resubmitted = preparation.serialize_answer(answer.decision, parsed_consents, answer.reason, objection)
+    resubmitted = preparation.serialize_answer(decision, parsed_consents, answer.reason, objection)
     original = preparation.serialize_answer(
         recorded.decision, recorded.consents, recorded.act["reason"], recorded.act["reservation"]
     )

@@ -27,7 +27,8 @@ from portal.core.actor import step_up_binding
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.letter.statements import is_statement
 from portal.core.permissions import Permission
-from portal.signoffs.answers.confirmation import UNSEEN
+from portal.signoffs.answers.answer import Answer, SignerEntry, SubmittedAnswer
+from portal.signoffs.answers.confirmation import UNSEEN, PageKnowledge
 from portal.signoffs.consents import fit_consents
 from portal.signoffs.disclosure.notices import MAX_PASSAGES
 from portal.signoffs.forms.printed_person import PrintedPersonFields
@@ -104,7 +105,7 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
     passages = HiddenField()  # For these three, see `shown_passages`.
     passages_if_unnamed = HiddenField()
     passages_if_unlisted = HiddenField()
-    seen_answer = HiddenField()  # See `submit_answer`.
+    seen_answer = HiddenField()  # See `PageKnowledge`.
     key = HiddenField()
     works_choice = HiddenField()  # Without a list: `NO_LIST`, or the id of the submission to reuse.
     shown_list = HiddenField()  # See `ListEntry`. Without it, signing leaves a saved list alone.
@@ -193,7 +194,7 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
 
     @property
     def entered_latin_name(self) -> str | None:
-        """The ``latin_name`` for `submit_signoff`. A link can neither show nor clear an earlier one."""
+        """The ``latin_name`` of `SignerEntry`. A link can neither show nor clear an earlier one."""
         return self.latin_name.data or (None if self.earlier.data == UNSEEN else self.latin_name.data)
 
     @property
@@ -267,15 +268,41 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
             self.listing.data = narrow_consents(entered, limit)["listing"]
         return replaced
 
-    def answer(self) -> dict[str, Any]:
-        """Return the keyword arguments for `submit_signoff` and `prepare_answer`."""
-        return {
-            "decision": self.decision.data or "",
-            "shown": self.displayed_digests,
-            "consents": self.get_consents(),
-            "reason": self.reason.data or "",
-            "reservation": {"section_id": self.section.data or "", "text": self.reservation.data or ""},
-        }
+    def answer(self) -> Answer:
+        """Return the company's decision as entered."""
+        return Answer(
+            decision=self.decision.data or "",
+            consents=self.get_consents(),
+            reason=self.reason.data or "",
+            reservation={"section_id": self.section.data or "", "text": self.reservation.data or ""},
+            printed_person=self.entered_person,
+        )
+
+    def read_submitted(self, round_id: str) -> SubmittedAnswer:
+        """Return the answer with the signer's details and what the page displayed."""
+        return SubmittedAnswer(
+            round_id=round_id,
+            key=self.key.data or "",
+            answer=self.answer(),
+            signer=SignerEntry(
+                digest=self.entry.data or "",
+                name=self.signer_name.data or "",
+                job_title=self.title.data or "",
+                latin_name=self.entered_latin_name,
+                english_title=self.english_title.data or "",
+            ),
+            shown=self.displayed_digests,
+            company_name=self.company_name.data or "",
+            passages=self.shown_passages,
+        )
+
+    def read_page_knowledge(self) -> PageKnowledge:
+        """Return what the page knew about the company's earlier answers and lists."""
+        return PageKnowledge(
+            earlier=self.earlier.data or "",
+            seen_answer=self.seen_answer.data or "",
+            asks_list=self.works_choice.data != NO_LIST,
+        )
 
     def get_consents(self) -> dict[str, Any]:
         """Return the consents as entered."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from datetime import UTC
-from typing import Any
 
 from flask_babel import lazy_gettext as _l
 from flask_wtf.file import MultipleFileField
@@ -22,8 +21,10 @@ from wtforms.validators import InputRequired, Length, Optional, ValidationError
 from portal.core.permissions import Permission
 from portal.members.forms.authority import read_evidence_uploads
 from portal.members.seats.authority import EvidenceUpload
+from portal.signoffs.answers.answer import Answer
 from portal.signoffs.forms.printed_person import PrintedPersonFields
 from portal.signoffs.models import APPROVALS, Decision
+from portal.signoffs.offline.entry import OfflineEntry
 from portal.signoffs.offline.validation import MAX_NAME, PASTED_FILENAME, Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.web.forms import Form, StepUpForm, validate_year
@@ -85,16 +86,17 @@ class OfflineWithdrawalForm(OfflineSourceForm):
 
     reason = TextAreaField(_l("Company’s reason (optional)"), [Optional(), Length(max=2_000)])
 
-    @property
-    def answer_arguments(self) -> dict[str, Any]:
-        """The keyword arguments for `record_offline_answer`, except the files."""
-        return {
-            "heard": self.source,
-            "decision": Decision.withdraw,
-            "shown": None,
-            "reason": self.reason.data or "",
-            "key": self.key.data or "",
-        }
+    def read_entry(self, round_id: str, member_id: str) -> OfflineEntry:
+        """Return the withdrawal as entered."""
+        return OfflineEntry(
+            round_id=round_id,
+            member_id=member_id,
+            key=self.key.data or "",
+            answer=Answer(Decision.withdraw, reason=self.reason.data or ""),
+            source=self.source,
+            uploads=self.read_evidence(),
+            shown=None,
+        )
 
 
 class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
@@ -156,28 +158,33 @@ class OfflineAnswerForm(OfflineSourceForm, PrintedPersonFields):
     def approves(self) -> bool:
         return self.decision.data in APPROVALS
 
-    @property
-    def answer_arguments(self) -> dict[str, Any]:
-        """The keyword arguments for `record_offline_answer`, except the files."""
-        return {
-            "heard": self.source,
-            "decision": self.decision.data or "",
-            "shown": DisplayedDigests(
+    def read_entry(self, round_id: str, member_id: str) -> OfflineEntry:
+        """Return the answer as entered."""
+        answer = Answer(
+            decision=self.decision.data or "",
+            consents={
+                **{name: self[name].data for name in ("text", "mandate", "naming", "listing")},
+                "corrections": self.corrections.data or self.typos.data == "yes",
+            },
+            reason=self.reason.data or "",
+            reservation={"section_id": self.section.data or "", "text": self.reservation.data or ""},
+            printed_person=self.printed_person,
+        )
+        return OfflineEntry(
+            round_id=round_id,
+            member_id=member_id,
+            key=self.key.data or "",
+            answer=answer,
+            source=self.source,
+            uploads=self.read_evidence(),
+            shown=DisplayedDigests(
                 self.revision.data or "",
                 self.submission.data or None,
                 self.consents.data or "",
                 self.frame.data or "",
             ),
-            "consents": {
-                **{name: self[name].data for name in ("text", "mandate", "naming", "listing")},
-                "corrections": self.corrections.data or self.typos.data == "yes",
-            },
-            "reason": self.reason.data or "",
-            "with_list": self.with_list.data,
-            "printed_person": self.printed_person,
-            "reservation": {"section_id": self.section.data or "", "text": self.reservation.data or ""},
-            "key": self.key.data or "",
-        }
+            with_list=self.with_list.data,
+        )
 
 
 class ConfirmOfflineAnswerForm(StepUpForm):

@@ -13,9 +13,8 @@ to any approval, is bound to that approval instead of the text, and is possible 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
 
@@ -35,6 +34,7 @@ from portal.members.seats.authority import EvidenceStore, EvidenceUpload
 from portal.members.seats.service import list_active_seats
 from portal.signoffs import tally
 from portal.signoffs.answers import preparation
+from portal.signoffs.answers.answer import Answer
 from portal.signoffs.answers.company_names import digest_name
 from portal.signoffs.answers.entry import parse_printed_person
 from portal.signoffs.answers.recording import (
@@ -47,6 +47,7 @@ from portal.signoffs.consents import parse_stored_consents
 from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.models import APPROVALS, SUPPORTER_KIND, Decision, RollEntry, Round, Signoff
 from portal.signoffs.offline import emails, late_timing, withdrawals
+from portal.signoffs.offline.entry import OfflineEntry
 from portal.signoffs.offline.models import OfflineAnswer, OfflineAnswerOutcome
 from portal.signoffs.offline.queries import (
     OfflineAnswerView,
@@ -92,75 +93,49 @@ ANSWERED_DIRECTLY_MESSAGE: Final = msg(
 
 
 def record_offline_answer(
-    session: Session,
-    act: Actor,
-    *,
-    round_id: str,
-    member_id: str,
-    heard: OfflineAnswerSource,
-    decision: Decision | str,
-    shown: DisplayedDigests | None,
-    uploads: Sequence[EvidenceUpload],
-    files: EvidenceStore,
-    key: str,
-    consents: Mapping[str, Any] | None = None,
-    reason: str = "",
-    reservation: Mapping[str, str] | None = None,
-    printed_person: Mapping[str, str] | None = None,
-    with_list: bool = False,
+    session: Session, act: Actor, entry: OfflineEntry, *, files: EvidenceStore
 ) -> OfflineAnswerView:
     """Record an offline answer and ask other staff to confirm it.
 
-    *key* is an idempotency key. Raises `NotFound` if the member is not on the roll, `StaleDataError` if the
-    content in *shown* has changed, `Conflict` if the member has answered directly or another offline answer
-    is pending, and `ValidationError` if the decision, source or evidence is incomplete.
+    Raises `NotFound` if the member is not on the roll, `StaleDataError` if the displayed content has changed,
+    `Conflict` if the member has answered directly or another offline answer is pending, and `ValidationError`
+    if the decision, source or evidence is incomplete.
 
-    For the decision ``withdraw``, *shown* is ignored and may be None; see `withdrawals.validate_withdrawal`.
-    *with_list* states whether the works list came with the answer: see `_omits_list`.
     An approval that covers a works list needs a listing. Otherwise, an omitted listing is no choice at
     Standard assurance, and "withheld" at Strict.
     """
     require_permission(act, Permission.answer_record)
-    row = db.lock_row(session, Round, round_id)
-    _require_on_roll(session, round_id, member_id, decision)
-    if existing := session.scalar(sa.select(OfflineAnswer).filter_by(round_id=round_id, key=key)):
+    member_id, source, uploads, decision = entry.member_id, entry.source, entry.uploads, entry.answer.decision
+    row = db.lock_row(session, Round, entry.round_id)
+    _require_on_roll(session, row.id, member_id, decision)
+    if existing := session.scalar(sa.select(OfflineAnswer).filter_by(round_id=row.id, key=entry.key)):
         return to_offline_view(session, existing)
-    _require_independent(session, act, member_id, heard.name)
+    _require_independent(session, act, member_id, source.name)
     if decision == Decision.withdraw:
         close_if_past_deadline(session, act, row)
-        view = build_round_view(session, row)
+        view, reason = build_round_view(session, row), entry.answer.reason
         content, shown = withdrawals.validate_withdrawal(
-            session, act, view=view, member_id=member_id, heard=heard, uploads=uploads, reason=reason
+            session, act, view=view, member_id=member_id, heard=source, uploads=uploads, reason=reason
         )
     else:
-        assert shown is not None
-        view = build_round_view(session, row)
-        _require_recordable(session, act, view, member_id, heard, shown, decision=decision)
-        omits_list = _omits_list(session, view, member_id, heard.at, with_list=with_list)
-        stated = _StatedAnswer(decision, consents or {}, reason, reservation, printed_person)
-        with _report_with_source_errors(session, act, view, heard, uploads):
-            content = _build_content(session, view, member_id, stated, omits_list=omits_list)
+        assert entry.shown is not None
+        view, shown = build_round_view(session, row), entry.shown
+        _require_recordable(session, act, view, member_id, source, shown, decision=decision)
+        omits_list = _omits_list(session, view, member_id, source.at, with_list=entry.with_list)
+        with _report_with_source_errors(session, act, view, source, uploads):
+            content = _build_content(session, view, member_id, entry.answer, omits_list=omits_list)
         late_timing.require_covers_corrections(
-            session, view, member_id, content["consents"], at=heard.at, now=act.at
+            session, view, member_id, content["consents"], at=source.at, now=act.at
         )
     stored = [_store_evidence_file(upload, files) for upload in uploads]
-    answer = OfflineAnswer(member_id=member_id, key=key, content=content, shown=shown.as_json(), files=stored)
-    return _submit_for_confirmation(session, act, view, answer, heard)
-
-
-@dataclass(frozen=True)
-class _StatedAnswer:
-    """The arguments of `record_offline_answer` that describe what the company said."""
-
-    decision: str
-    consents: Mapping[str, Any]
-    reason: str
-    reservation: Mapping[str, str] | None
-    printed_person: Mapping[str, str] | None
+    answer = OfflineAnswer(
+        member_id=member_id, key=entry.key, content=content, shown=shown.as_json(), files=stored
+    )
+    return _submit_for_confirmation(session, act, view, answer, source)
 
 
 def _build_content(
-    session: Session, view: RoundView, member_id: str, stated: _StatedAnswer, *, omits_list: bool
+    session: Session, view: RoundView, member_id: str, stated: Answer, *, omits_list: bool
 ) -> dict[str, Any]:
     """Validate and serialize an answer. One that covers a works list always has a listing choice."""
     decision = parse_decision(stated.decision)
@@ -329,17 +304,18 @@ def confirm_offline_answer(session: Session, act: Actor, *, heard_id: str, shown
 
 
 def record_confirmed_answer(
-    session: Session, act: Actor, /, *, round_id: str, member_id: str, form_round_id: str = "", **answer: Any
+    session: Session, act: Actor, entry: OfflineEntry, *, files: EvidenceStore, form_round_id: str = ""
 ) -> ReceiptView:
-    """Record and confirm an answer in one step. The arguments are those of `record_offline_answer`.
+    """Record and confirm an answer in one step. See `record_offline_answer`.
 
     The step-up is bound to *form_round_id* if given: a late answer's form is on the issued letter's round.
     Raises `Forbidden` if a colleague must confirm it.
     """
-    binding = step_up_binding(form_round_id or round_id, member_id)
+    binding = step_up_binding(form_round_id or entry.round_id, entry.member_id)
     require_permission(act, Permission.answer_confirm, about=binding)
-    view = record_offline_answer(session, act, round_id=round_id, member_id=member_id, **answer)
-    if needs_second_person(session, act, session.get_one(Round, round_id).frame, Permission.answer_confirm):
+    view = record_offline_answer(session, act, entry, files=files)
+    frame = session.get_one(Round, entry.round_id).frame
+    if needs_second_person(session, act, frame, Permission.answer_confirm):
         raise Forbidden(msg("You cannot confirm an answer that you recorded. Ask a colleague."))
     return _confirm(session, act, view.id, view.digest)
 

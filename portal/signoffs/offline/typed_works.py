@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import TypeVar
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -16,6 +16,7 @@ from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.signoffs.models import Round
+from portal.signoffs.offline.entry import OfflineEntry, Recorder
 from portal.signoffs.offline.models import OfflineAnswer
 from portal.signoffs.preconditions import get_current_submission, require_current, require_open
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
@@ -28,28 +29,28 @@ _T = TypeVar("_T")
 
 
 def record_with_works(
-    session: Session, act: Actor, record: Callable[..., _T], rows: Sequence[WorkRow], /, **answer: Any
+    session: Session, act: Actor, record: Recorder[_T], rows: Sequence[WorkRow], entry: OfflineEntry
 ) -> _T:
-    """Add *rows* to the list that was shown, and call *record* with an *answer* that covers the new list.
+    """Add *rows* to the list that was shown, and call *record* with an *entry* that covers the new list.
 
-    *answer* has the arguments of `record_offline_answer`. Raises `Conflict` if the company has its own list.
+    Raises `Conflict` if the company has its own list.
     """
     if not rows:
-        return record(session, act, **answer)
+        return record(session, act, entry)
     require_permission(act, Permission.answer_record)
-    round_id, member_id = answer["round_id"], answer["member_id"]
+    round_id, member_id = entry.round_id, entry.member_id
     campaign_id = drafting.load_letter(session, get_round_row(session, round_id).letter_id).campaign_id
     campaigns.lock_campaign(session, campaign_id)  # Before the round, as everywhere.
     view = build_round_view(session, db.lock_row(session, Round, round_id))
-    if session.scalar(sa.select(OfflineAnswer.id).filter_by(round_id=round_id, key=answer["key"])):
-        return record(session, act, **answer)
+    if session.scalar(sa.select(OfflineAnswer.id).filter_by(round_id=round_id, key=entry.key)):
+        return record(session, act, entry)
     require_open(view, act)
     require_collects_works(session, campaign_id)
     current = get_current_submission(session, campaign_id, member_id)
-    require_current(view, current, answer["shown"])
+    assert entry.shown is not None  # A withdrawal has no works.
+    require_current(view, current, entry.shown)
     listed = list(load_submission_rows(session, current.id)) if current.id else []
     if new := select_new_works(session, campaign_id, member_id, rows, [row.title for row in listed]):
         added = provide_list(session, act, campaign_id=campaign_id, member_id=member_id, rows=listed + new)
-        answer["shown"] = replace(answer["shown"], submission=added.digest)
-    answer["with_list"] = True
-    return record(session, act, **answer)
+        entry = replace(entry, shown=replace(entry.shown, submission=added.digest))
+    return record(session, act, replace(entry, with_list=True))

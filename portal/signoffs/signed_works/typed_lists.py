@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple, NoReturn
+from typing import NamedTuple, NoReturn
 
 from sqlalchemy.orm import Session
 
@@ -11,7 +11,8 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.signoffs.answers.confirmation import submit_answer
+from portal.signoffs.answers.answer import SubmittedAnswer
+from portal.signoffs.answers.confirmation import PageKnowledge, submit_answer
 from portal.signoffs.answers.participation import take_part
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.dto import ReceiptView
@@ -73,12 +74,16 @@ def preview_replacement(act: Actor, round_id: str, entry: signing_list.ListEntry
 
 
 def replace_and_sign(
-    session: Session, act: Actor, replacement: signing_list.ListEntry | None, /, **answer: Any
+    session: Session,
+    act: Actor,
+    replacement: signing_list.ListEntry | None,
+    submitted: SubmittedAnswer,
+    known: PageKnowledge,
 ) -> ReceiptView:
     """Submit any *replacement* in place of the list that it names, then call `submit_answer`."""
     if replacement:
-        _replace_list(session, act, answer["round_id"], replacement)
-    return submit_answer(session, act, **answer)
+        _replace_list(session, act, submitted.round_id, replacement)
+    return submit_answer(session, act, submitted, known)
 
 
 def _replace_list(session: Session, act: Actor, round_id: str, entry: signing_list.ListEntry) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 from zoneinfo import ZoneInfo
 
@@ -44,7 +45,6 @@ from portal.signoffs.answers.signing_page import SigningPage, load_signing_page,
 from portal.signoffs.consents import describe_listing
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.forms.answers import (
-    NO_LIST,
     LiftReservationForm,
     SignoffForm,
     WithdrawSignoffForm,
@@ -174,38 +174,15 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm, uploaded: str =
         elif unseen := bind_replacement(act, round_id, form, replacement):
             return _render_confirmation(unseen, form)
         if prepares:
-            db.run(
-                prepare_answer,
-                act,
-                round_id=round_id,
-                printed_person=form.entered_person,
-                **form.answer(),
-            )
+            db.run(prepare_answer, act, round_id=round_id, answer=form.answer(), shown=form.displayed_digests)
             unsent_answers.discard_answer(act.member_id, round_id)
             notice = msg("Answer prepared. Your company’s signers will be notified.")
             return flash_and_redirect(notice, "signoffs.sign", round_id=round_id)
-        receipt = db.run(
-            replace_and_sign,
-            form.verify_step_up(),
-            replacement,
-            round_id=round_id,
-            title=form.title.data or "",
-            signer_name=form.signer_name.data or "",
-            earlier=form.earlier.data or "",
-            seen_answer=form.seen_answer.data or "",
-            asks_list=form.works_choice.data != NO_LIST,
-            key=form.key.data or "",
-            entry=form.entry.data or "",
-            passages=form.shown_passages,
+        submitted, known = form.read_submitted(round_id), form.read_page_knowledge()
+        if replacement and known.seen_answer != "none":
             # Change list skips the notice of a corrected name, so that name is confirmed separately.
-            company_name=""
-            if replacement and form.seen_answer.data != "none"
-            else form.company_name.data or "",
-            latin_name=form.entered_latin_name,
-            english_title=form.english_title.data or "",
-            printed_person=form.entered_person,
-            **form.answer(),
-        )
+            submitted = replace(submitted, company_name="")
+        receipt = db.run(replace_and_sign, form.verify_step_up(), replacement, submitted, known)
     except PastedTableError:
         return _preview_table(act, round_id, form)
     except PortalError as error:

@@ -202,19 +202,11 @@ def _render_if_rejected(link_view: LinkView, token: str, form: LinkForm) -> Resp
     try:
         if form.task.data == LinkTask.sign:
             read_typed_works(form)
-            db.read(
-                check_link_answer,
-                current_actor(),
-                link_view,
-                key=form.key.data or "",
-                title=form.title.data or "",
-                needs_title="needs_title" in request.form,
-                signer_name=form.signer_name.data or "",
-                latin_name=form.latin_name.data or "",
-                english_title=form.english_title.data or "",
-                printed_person=form.entered_person,
-                **form.answer(),
+            submitted, needs_title = (
+                form.read_submitted(link_view.round_id or ""),
+                "needs_title" in request.form,
             )
+            db.read(check_link_answer, current_actor(), link_view, submitted, needs_title=needs_title)
     except PortalError as error:
         return _render_letter(link_view, token, form, to_form_errors(error))
     return None

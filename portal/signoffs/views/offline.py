@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import io
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from functools import partial
-from typing import Any, Final
+from typing import Final, Protocol, TypeVar
 
 from flask import redirect, render_template, request, send_file, url_for
 from flask.typing import ResponseReturnValue
+from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns.signing_rounds import list_staying_exhibits
@@ -34,6 +35,7 @@ from portal.signoffs.forms.offline import (
 )
 from portal.signoffs.models import Decision
 from portal.signoffs.offline import service as offline
+from portal.signoffs.offline.entry import OfflineEntry, Recorder
 from portal.signoffs.offline.late_timing import get_first_sending, is_late
 from portal.signoffs.offline.queries import (
     OfflineAnswerView,
@@ -72,6 +74,8 @@ from portal.web.responses import flash_and_redirect, flash_problem
 from portal.works.dto import SubmissionView
 from portal.works.fields.work import WorkRow
 from portal.works.submissions.reuse import has_own_list
+
+_T = TypeVar("_T")
 
 _BUTTON_LABELS: Final = {
     Decision.approve.value: msg("Record approval and authority to send"),
@@ -164,27 +168,30 @@ def record_withdrawal(round_id: str, member_id: str) -> ResponseReturnValue:
     return page, form.status_code
 
 
+class _RecordingUseCase(Protocol):
+    """`record_with_works`, or a use case that calls it."""
+
+    def __call__(
+        self, session: Session, act: Actor, record: Recorder[_T], rows: Sequence[WorkRow], entry: OfflineEntry
+    ) -> _T: ...
+
+
 def submit_offline_form(
     form: OfflineAnswerForm | OfflineWithdrawalForm,
     round_id: str,
     member_id: str,
-    use_case: Callable[..., Any] = record_with_works,
+    use_case: _RecordingUseCase = record_with_works,
 ) -> ResponseReturnValue | None:
     """Record a submitted form and return the redirect, or else leave any errors on the form."""
     if form.bind_to(round_id, member_id).validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound, inline=False):
-            entry: dict[str, Any] = {
-                "round_id": round_id,
-                "member_id": member_id,
-                **form.answer_arguments,
-                "uploads": form.read_evidence(),
-                "files": current_installation().files,
-            }
+            entry, files = form.read_entry(round_id, member_id), current_installation().files
             rows = _read_works(form) if isinstance(form, OfflineAnswerForm) and form.approves else []
             if form.confirm.data:
-                confirm = partial(offline.record_confirmed_answer, form_round_id=round_id)
-                return _report_confirmation(db.run(use_case, form.verify_step_up(), confirm, rows, **entry))
-            answer = db.run(use_case, current_actor(), offline.record_offline_answer, rows, **entry)
+                confirm = partial(offline.record_confirmed_answer, files=files, form_round_id=round_id)
+                return _report_confirmation(db.run(use_case, form.verify_step_up(), confirm, rows, entry))
+            recorder = partial(offline.record_offline_answer, files=files)
+            answer = db.run(use_case, current_actor(), recorder, rows, entry)
             message = msg("The details you entered have been recorded and will take effect once confirmed.")
             return flash_and_redirect(message, "signoffs.heard_answer", heard_id=answer.id)
     return None

@@ -14,6 +14,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.letters.issuance import service as issuance
+from portal.letters.issuance.confirmations import IssueConfirmations, OfficerReview
 from portal.signoffs import service
 from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.signoffs.forms.answers import CountersignForm, ReturnToDraftingForm
@@ -42,15 +43,19 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
             round_id=round_id,
             revision_digest=form.revision.data or "",
             frame_digest=form.frame.data or "",
-            changes_digest=request.form.get("changes", ""),
-            entries=request.form.get("entries", ""),
-            translations=form.translations,
-            include_lists=request.form.getlist("include_list"),
             house=installation,
-            accept_overdue=bool(request.form.get("accept_overdue")),
-            accept_empty_annex=bool(request.form.get("accept_empty_annex")),
-            accept_restored=bool(request.form.get("answers_checked")),
-            keep=request.form.getlist("keep"),
+            review=OfficerReview(
+                changes_digest=request.form.get("changes", ""),
+                entries=request.form.get("entries", ""),
+                translations=form.translations,
+                include_lists=request.form.getlist("include_list"),
+            ),
+            confirmed=IssueConfirmations(
+                accept_overdue=bool(request.form.get("accept_overdue")),
+                accept_empty_annex=bool(request.form.get("accept_empty_annex")),
+                accept_restored=bool(request.form.get("answers_checked")),
+                keep=request.form.getlist("keep"),
+            ),
         )
     except PortalError as error:
         return render_countersign_page(act, round_id, form=form, problems=to_form_errors(error))

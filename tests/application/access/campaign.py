@@ -62,6 +62,7 @@ from portal.works.claims.service import list_work_claims
 from portal.works.formats.spreadsheet import read_works_file
 from portal.works.lists.service import delete_row, get_works_list
 from portal.works.lists.uploads import confirm_upload, save_upload
+from tests.support.arguments import make_offline_entry, make_submitted
 from tests.support.issuing import issue_letter
 from tests.support.read_confirmations import store_read_confirmation
 from tests.support.scenarios.corrections import load_texts, propose_texts
@@ -286,12 +287,14 @@ def _sign(actor: Actor, round_id: str, decision: str, **options: Any) -> Receipt
     return db.run(
         submit_signoff,
         actor,
-        round_id=round_id,
-        decision=decision,
-        shown=scenario.get_displayed_digests(ballot, actor),
-        key=new_id(),
-        consents=CONSENTS,
-        **options,
+        submitted=make_submitted(
+            round_id=round_id,
+            decision=decision,
+            shown=scenario.get_displayed_digests(ballot, actor),
+            key=new_id(),
+            consents=CONSENTS,
+            **options,
+        ),
     )
 
 
@@ -365,15 +368,17 @@ def _add_offline_answers(
             answer = db.run(
                 offline.record_offline_answer,
                 recorder,
-                round_id=round_.id,
-                member_id=actor.member_id or "",
-                decision="approve",
-                heard=OfflineAnswerSource("Somebody", "Director", By.telephone, recorder.at),
-                shown=scenario.get_displayed_digests(ballot, actor),
-                uploads=[EvidenceUpload("note.txt", b"They approve.")],
+                entry=make_offline_entry(
+                    round_id=round_.id,
+                    member_id=actor.member_id or "",
+                    decision="approve",
+                    heard=OfflineAnswerSource("Somebody", "Director", By.telephone, recorder.at),
+                    shown=scenario.get_displayed_digests(ballot, actor),
+                    uploads=[EvidenceUpload("note.txt", b"They approve.")],
+                    key=new_id(),
+                    consents=CONSENTS,
+                ),
                 files=installation.files,
-                key=new_id(),
-                consents=CONSENTS,
             )
             result.of[actor.member_id or ""][name] = answer.id
             if confirmed:

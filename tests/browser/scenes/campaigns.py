@@ -34,6 +34,7 @@ from tests.application import demo_after_issue
 from tests.browser.scenes.director import Director, check_navigation, file_submitter, staff
 from tests.browser.walk import Walker
 from tests.drafting.letters import FINISHED
+from tests.support.arguments import make_submitted
 from tests.support.matches import list_matches
 from tests.support.pdf_files import make_covered_pdf
 from tests.support.tiers import PATIENCE
@@ -285,18 +286,20 @@ def show_reservation(director: Director) -> None:
     db.run(
         submit_signoff,
         act,
-        round_id=round_id,
-        decision="approve_with_reservation",
-        shown=scenario.get_displayed_digests(ballot, act),
-        key=new_id(),
-        consents={
-            "text": True,
-            "mandate": True,
-            "naming": "public",
-            "listing": "public",
-            "corrections": True,
-        },
-        reservation={"section_id": section, "text": "Please name the release too."},
+        submitted=make_submitted(
+            round_id=round_id,
+            decision="approve_with_reservation",
+            shown=scenario.get_displayed_digests(ballot, act),
+            key=new_id(),
+            consents={
+                "text": True,
+                "mandate": True,
+                "naming": "public",
+                "listing": "public",
+                "corrections": True,
+            },
+            reservation={"section_id": section, "text": "Please name the release too."},
+        ),
     )
     reservation = director.ids("reservation")[0]
 

@@ -24,6 +24,7 @@ from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.tally import current_signoffs
 from tests.application import demo_after_issue
 from tests.browser.scenes.director import Director, staff
+from tests.support.arguments import make_offline_entry
 from tests.support.scenarios.corrections import load_texts, propose_texts
 
 
@@ -41,15 +42,18 @@ def show_offline_answer(director: Director) -> None:
     answer = db.run(
         offline.record_offline_answer,
         act,
-        round_id=round_id,
-        member_id=unanswered.member_id or "",
-        decision="abstain",
-        heard=OfflineAnswerSource("山田 花子", "法務部長", Channel.telephone, act.at - timedelta(hours=1)),
-        consents=None,
-        shown=scenario.get_displayed_digests(ballot, unanswered),
-        uploads=[EvidenceUpload("note.txt.pdf", b"%PDF-1.7\n%%EOF")],
+        entry=make_offline_entry(
+            round_id=round_id,
+            member_id=unanswered.member_id or "",
+            decision="abstain",
+            heard=OfflineAnswerSource(
+                "山田 花子", "法務部長", Channel.telephone, act.at - timedelta(hours=1)
+            ),
+            shown=scenario.get_displayed_digests(ballot, unanswered),
+            uploads=[EvidenceUpload("note.txt.pdf", b"%PDF-1.7\n%%EOF")],
+            key=new_id(),
+        ),
         files=site.app.extensions["rensho-house"].files,
-        key=new_id(),
     )
     director.run_as(
         "sakura", lambda walker: (walker.visit(f"/heard/{answer.id}"), walker.visit(f"/rounds/{round_id}"))

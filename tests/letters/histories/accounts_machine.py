@@ -26,6 +26,7 @@ from tests.letters.histories.people_machine import CONSENTS, STEPS, PeopleMachin
 from tests.letters.histories.people_model import Place
 from tests.letters.histories.people_signers import to_person
 from tests.signoffs.requests.helpers import configure
+from tests.support.arguments import make_submitted
 from tests.support.scenarios.enrolment import accept_as_invitee
 from tests.support.scenarios.replacement import run_replacement_jobs
 
@@ -94,7 +95,7 @@ class AccountsMachine(PeopleMachine):
         )
         shown = DisplayedDigests(view.revision_digest, None, view.consent_digest, view.frame_digest)
         answer = {"decision": "approve", "consents": CONSENTS, "shown": shown, "key": new_id()}
-        return db.run(submit_signoff, actor, round_id=view.id, **answer)
+        return db.run(submit_signoff, actor, submitted=make_submitted(round_id=view.id, **answer))
 
     def approve(self, place: Place) -> None:
         self.enrol(place)

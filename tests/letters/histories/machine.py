@@ -10,7 +10,7 @@ from __future__ import annotations
 import sys
 from dataclasses import replace
 from datetime import timedelta
-from functools import wraps
+from functools import partial, wraps
 
 from hypothesis import assume
 from hypothesis import strategies as st
@@ -58,6 +58,7 @@ from tests.letters.histories.base import CheckedCampaign
 from tests.letters.histories.world import ADDRESSEE, COMPANIES, TITLE, build_rows, register_company
 from tests.signoffs.histories.base import publish_texts
 from tests.signoffs.scenario import AT
+from tests.support.arguments import make_offline_entry, make_submitted
 from tests.support.scenarios.corrections import correct_address, propose_texts
 
 TEXT = "# Use of our works\n\n## Request\n\nWe have seen {} in your output. Please stop using our works.\n"
@@ -510,7 +511,9 @@ class LetterMachine(CheckedCampaign):
             accepted = self.record_call(self.attempt, who, **contents)
         else:
             form = {"round_id": self.vote.id, "shown": self.get_shown(who), "key": new_id()}
-            accepted = self.attempt(submit_signoff, self.signatories[who], **form, **contents)
+            accepted = self.attempt(
+                submit_signoff, self.signatories[who], submitted=make_submitted(**form, **contents)
+            )
         if accepted:
             self.vote.approvals.pop(who, None)
             (self.vote.declines.add if decision == "decline" else self.vote.declines.discard)(who)
@@ -528,14 +531,16 @@ class LetterMachine(CheckedCampaign):
         entry = run(
             offline.record_offline_answer,
             self.staff,
-            round_id=self.vote.id,
-            member_id=self.signatories[who].member_id,
-            heard=OfflineAnswerSource("Ito Hana", "Head of Legal", Channel.telephone, self.now),
-            shown=self.get_shown(who),
-            uploads=[EvidenceUpload("note.txt", b"They rang.")],
+            entry=make_offline_entry(
+                round_id=self.vote.id,
+                member_id=self.signatories[who].member_id,
+                heard=OfflineAnswerSource("Ito Hana", "Head of Legal", Channel.telephone, self.now),
+                shown=self.get_shown(who),
+                uploads=[EvidenceUpload("note.txt", b"They rang.")],
+                key=new_id(),
+                **contents,
+            ),
             files=self.installation.files,
-            key=new_id(),
-            **contents,
         )
         return entry and self.require(
             offline.confirm_offline_answer, self.world.colleague, heard_id=entry.id, shown=entry.digest
@@ -711,17 +716,18 @@ class LetterMachine(CheckedCampaign):
             return self.attempt(
                 late_answers.record_late_answer,
                 self.staff,
-                offline.record_offline_answer,
+                partial(offline.record_offline_answer, files=self.installation.files),
                 [],
-                round_id=issued.id,
-                member_id=self.signatories[who].member_id,
-                heard=OfflineAnswerSource("Ito Hana", "Head of Legal", Channel.telephone, at),
-                decision="approve",
-                consents={"text": True, "mandate": True, **stated},
-                shown=shown,
-                uploads=[EvidenceUpload("note.txt", b"They rang.")],
-                files=self.installation.files,
-                key=new_id(),
+                entry=make_offline_entry(
+                    round_id=issued.id,
+                    member_id=self.signatories[who].member_id,
+                    heard=OfflineAnswerSource("Ito Hana", "Head of Legal", Channel.telephone, at),
+                    decision="approve",
+                    consents={"text": True, "mandate": True, **stated},
+                    shown=shown,
+                    uploads=[EvidenceUpload("note.txt", b"They rang.")],
+                    key=new_id(),
+                ),
             )
 
         for answer in db.fetch(list_signoff_history, issued.id, self.signatories[who].member_id)[-1:]:

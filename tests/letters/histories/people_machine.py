@@ -48,13 +48,14 @@ from portal.signoffs.requests.grants import declare_authority
 from portal.signoffs.rounds.closing import close_round
 from tests.letters.histories.people_model import SIGNER, Draft, Place
 from tests.letters.histories.people_signers import CheckedSigners, to_person
+from tests.support.arguments import make_submitted, sending_arguments
 from tests.support.member_import import import_members
 from tests.support.scenarios.office import LETTER
 
 ADDRESSES = [f"{name}@group.example" for name in ("ana", "ben", "cho", "dev", "eva", "fay")]
 MAX_CASES = 3
 ISSUING_STEPS = {"issue_letter", "merge"}
-UNPRINTED = {"shown", "imported", "house", "rule", "row", "signers", "deadline", "addressee", "consents"}
+UNPRINTED = {"shown", "imported", "house", "plan", "row", "signers", "deadline", "addressee", "submitted"}
 NEW_CASE = {"addressee": {"names": {"en": "Ministry"}}, "collects_works": True}
 CONSENTS = {"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True}
 
@@ -295,7 +296,9 @@ class PeopleMachine(CheckedSigners):
         rows = self.fill_rows(self.list_rows(letter_id), names)
         print("sent to:", {name: row.email for name, row in rows.items()})
         kw |= {"signers": list(rows.values()), "copy_colleagues": copies, **self.get_terms()}
-        view = self.require(sending.send_for_signature, self.staff, letter_id=letter_id, **kw)
+        view = self.require(
+            sending.send_for_signature, self.staff, letter_id=letter_id, **sending_arguments(**kw)
+        )
         self.model.drafts.pop(letter_id, None)
         for name, row in rows.items():
             self.model.send(name, case, row.email, copies)
@@ -373,7 +376,7 @@ class PeopleMachine(CheckedSigners):
         shown = DisplayedDigests(view.revision_digest, None, view.consent_digest, view.frame_digest)
         self.require(declare_authority, actor, round_id=view.id, title="Director")
         answer = {"decision": "approve", "consents": CONSENTS, "shown": shown, "key": new_id()}
-        self.require(submit_signoff, actor, round_id=view.id, **answer)
+        self.require(submit_signoff, actor, submitted=make_submitted(round_id=view.id, **answer))
         self.signed.add((place.company, place.case))
 
     def issue(self, case: int) -> bool:

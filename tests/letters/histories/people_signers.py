@@ -25,6 +25,7 @@ from tests.application.small_app import client_of
 from tests.letters.histories.machine import RULE
 from tests.letters.histories.people_base import CheckedPeople
 from tests.letters.histories.people_model import SIGNER
+from tests.support.arguments import sending_arguments
 
 _ADDRESS = re.compile(r"\w+@group\.example")
 
@@ -109,7 +110,11 @@ class CheckedSigners(CheckedPeople):
         with self.trial():
             last_id = db.fetch(lambda session: session.scalar(sa.select(sa.func.max(Message.id))))
             db.run(
-                sending.send_for_signature, self.staff, letter_id=letter_id, signers=rows, **self.get_terms()
+                sending.send_for_signature,
+                self.staff,
+                letter_id=letter_id,
+                signers=rows,
+                **sending_arguments(**self.get_terms()),
             )
             query = sa.select(Message).where(Message.id > last_id, Message.template == "signoffs/request")
             for message in db.fetch(lambda session: session.scalars(query).all()):

@@ -35,6 +35,7 @@ from tests.letters.register.issued import issue_open_vote
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.signoffs.requests.helpers import client_with, configure, open_vote, start_code_session
 from tests.signoffs.scenario import start_of_minute
+from tests.support.arguments import countersigning_arguments
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.link_signer import get_signer_actor
 
@@ -199,8 +200,8 @@ def test_queries_to_issue_bundle_and_withdraw_do_not_grow_with_supporters(app, m
                 scenario.officers[0],
                 round_id=round_id,
                 house=installation,
-                accept_empty_annex=True,
                 **digests,
+                **countersigning_arguments(accept_empty_annex=True),
             )
             issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
         db.run(log.sign_checkpoint, scenario.staff, key=installation.log_key)
@@ -269,8 +270,8 @@ def test_public_sees_that_a_supporter_returned_if_it_is_named(
         scenario.officers[0],
         round_id=round_id,
         house=house,
-        accept_empty_annex=True,
         **digests,
+        **countersigning_arguments(accept_empty_annex=True),
     )
     issuance.seal_issue(scenario.staff, issue_id=added.id, house=house)
     client, reference = issued.app.test_client(), issued.issue.reference

@@ -11,6 +11,7 @@ from portal.sending.signers import Signer
 from portal.signoffs.rounds.closing import cancel_round
 from tests.application.small_app import client_of
 from tests.signoffs.scenario import BOTH_LEVELS, build_scenario
+from tests.support.arguments import circulation_arguments
 from tests.support.disclosure import HIDDEN
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.signers_page import enter_signers
@@ -35,7 +36,11 @@ def test_message_names_an_unnamed_signer_only_to_that_company(database, assuranc
     unnamed = Signer("Company 1, Inc.", "Kana Mori", "kana@company.example", scenario.member_ids[1])
     rival = Signer("Rival Films", "Ann Lee", "ann@rival.example")
     circulate = partial(
-        db.run, circulate_letter, scenario.staff, letter_id=scenario.letter_id, message=MESSAGE
+        db.run,
+        circulate_letter,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        **circulation_arguments(message=MESSAGE),
     )
     for signers in ([rival], [unnamed, rival]):
         with pytest.raises(ValidationError) as caught:

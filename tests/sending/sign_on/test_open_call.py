@@ -14,6 +14,7 @@ from portal.sending.sign_on import review
 from portal.signoffs.answers.company_names import store_signed_name
 from portal.signoffs.rounds import reminders
 from portal.signoffs.sign_on.announcements import announce_requests
+from tests.support.arguments import countersigning_arguments
 from tests.support.scenarios.sign_on_desk import Desk
 from tests.support.sessions import client_for
 
@@ -123,9 +124,8 @@ def countersign_by_keeping_name(app, desk, message):
         desk.staff,
         round_id=desk.round.id,
         house=house,
-        keep=[key],
-        accept_empty_annex=True,
         **digests,
+        **countersigning_arguments(keep=[key], accept_empty_annex=True),
     )
 
 

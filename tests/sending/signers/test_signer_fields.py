@@ -19,6 +19,7 @@ from portal.sending.signers import Signer, read_signer_table
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, SIGNER_FIELDS, get_details
+from tests.support.arguments import circulation_arguments
 from tests.support.scenarios.voting_site import Site
 from tests.support.sending.link_visitor import JANE, Visitor
 
@@ -29,7 +30,8 @@ EMPTY = dict.fromkeys(SIGNER_DETAILS, "")
 
 
 def submit(office, use_case, details):
-    db.run(use_case, office.staff, letter_id=office.letter.id, signers=[Signer(**PERSON, **details)])
+    more = circulation_arguments() if use_case is sending.circulate_letter else {}
+    db.run(use_case, office.staff, letter_id=office.letter.id, signers=[Signer(**PERSON, **details)], **more)
 
 
 def reopen(office):

@@ -13,6 +13,7 @@ from portal.sending.drafts import create_letter
 from portal.sending.signers import read_signer_table
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.closing import abandon_letter, close_due_rounds
+from tests.support.arguments import circulation_arguments
 from tests.support.scenarios.office import LETTER
 from tests.support.scenarios.voting_site import Site
 from tests.support.sending.link_visitor import JANE, Visitor, read_mail
@@ -27,7 +28,13 @@ def circulate_new(office, email=JANE):
     values = {"addressee": {"names": {"en": "Port"}}, "imported": import_text(LETTER, markdown=True)}
     letter = db.run(create_letter, office.staff, **values)
     signers = read_signer_table(f"Acme, Jo Smith, {email}").signers
-    db.run(sending.circulate_letter, office.staff, letter_id=letter.id, signers=signers)
+    db.run(
+        sending.circulate_letter,
+        office.staff,
+        letter_id=letter.id,
+        signers=signers,
+        **circulation_arguments(),
+    )
     return letter
 
 

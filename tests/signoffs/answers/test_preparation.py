@@ -8,6 +8,7 @@ from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
+from portal.signoffs.answers.answer import Answer
 from portal.signoffs.answers.preparation import get_latest_prepared_answer, prepare_answer
 from portal.signoffs.rounds.closing import cancel_round
 from portal.signoffs.tally import current_signoffs
@@ -23,7 +24,10 @@ def voting(scenario):
 
 def prepare(scenario, act, decision="approve", **more):
     values = {"consents": CONSENTS, "shown": scenario.shown(act.member_id), **more}
-    return db.run(prepare_answer, act, round_id=scenario.round.id, decision=decision, **values)
+    shown = values.pop("shown")
+    return db.run(
+        prepare_answer, act, round_id=scenario.round.id, answer=Answer(decision, **values), shown=shown
+    )
 
 
 def get_latest_prepared(scenario, member=0):

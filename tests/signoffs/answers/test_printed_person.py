@@ -14,6 +14,7 @@ from portal.letters.issuance.vote_summary import summarize_answer
 from portal.members.seats.authority import EvidenceUpload
 from portal.sending.sign_on.review import accept_requests
 from portal.signoffs import tally
+from portal.signoffs.answers.answer import Answer
 from portal.signoffs.answers.entry import parse_printed_person
 from portal.signoffs.answers.preparation import prepare_answer
 from portal.signoffs.offline import service as offline
@@ -24,6 +25,7 @@ from portal.signoffs.receipts.pdf_verification import SPECIMENS
 from portal.signoffs.rounds import freezing
 from portal.signoffs.rounds.closing import close_round
 from tests.lib.pdf.poppler import extract_pdf_text
+from tests.support.arguments import make_offline_entry
 from tests.support.sending import sign_on_visitor as sign_on
 from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_visitor import JANE, read_mail, revise
@@ -117,10 +119,12 @@ def test_prepared_answer_offers_its_name_to_the_signer(office, visit):  # noqa: 
         prepare_answer,
         replace(office.staff, member_id=office.members["Acme, Inc."], roles=frozenset({Role.contributor})),
         round_id=view.id,
-        decision="approve",
         shown=get_current_digests(view, None),
-        consents={"text": True, "mandate": True, "naming": "public", "corrections": True},
-        printed_person=PRESIDENT,
+        answer=Answer(
+            decision="approve",
+            consents={"text": True, "mandate": True, "naming": "public", "corrections": True},
+            printed_person=PRESIDENT,
+        ),
     )
     receipt = visit().start_session().press("Approve and sign", title="Counsel").text
     assert DECLARED in receipt
@@ -170,16 +174,18 @@ def test_paper_answer_prints_another_name(app, site, office):  # noqa: F811
     answer = db.run(
         offline.record_offline_answer,
         office.staff,
-        round_id=view.id,
-        member_id=office.members["Acme, Inc."],
-        heard=OfflineAnswerSource("Jane Smith", "Counsel", "paper", office.staff.at),
-        decision="approve",
-        shown=get_current_digests(view, None),
-        uploads=[EvidenceUpload("note.txt", b"Approved.")],
+        entry=make_offline_entry(
+            round_id=view.id,
+            member_id=office.members["Acme, Inc."],
+            heard=OfflineAnswerSource("Jane Smith", "Counsel", "paper", office.staff.at),
+            decision="approve",
+            shown=get_current_digests(view, None),
+            uploads=[EvidenceUpload("note.txt", b"Approved.")],
+            key="paper-answer",
+            consents={"text": True, "mandate": True, "naming": "public"},
+            printed_person=PRESIDENT,
+        ),
         files=app.extensions["rensho-house"].files,
-        key="paper-answer",
-        consents={"text": True, "mandate": True, "naming": "public"},
-        printed_person=PRESIDENT,
     )
     db.run(offline.confirm_offline_answer, office.staff, heard_id=answer.id, shown=answer.digest)
     assert list_signatories(app, office)[0]["signer"]["name"] == "Ada Quill"

@@ -17,6 +17,7 @@ from portal.core.ids import new_id
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
+from portal.signoffs.answers.answer import Answer
 from portal.signoffs.answers.preparation import prepare_answer
 from portal.signoffs.answers.reservations import answer_reservation, lift_reservation
 from portal.signoffs.answers.service import submit_signoff, withdraw_signoff
@@ -41,6 +42,7 @@ from tests.signoffs.histories.strategies import (
 )
 from tests.signoffs.histories.supporter_steps import SupporterRules
 from tests.signoffs.histories.vote import AnswerContent
+from tests.support.arguments import make_submitted
 
 
 class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules, SupporterRules):
@@ -125,7 +127,7 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
             "signoffs:answer:prepared",
             round_id=self.round_ids[screen.vote],
             shown=shown,
-            **self.contents(content),
+            answer=Answer(**self.contents(content)),
         )
         if result:
             self.model.votes[screen.vote].prepared[who] = (person, content, screen)
@@ -139,10 +141,9 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
             submit_signoff,
             act,
             "signoffs:signoff:placed",
-            round_id=self.round_ids[screen.vote],
-            shown=shown,
-            key=key,
-            **self.contents(content),
+            submitted=make_submitted(
+                round_id=self.round_ids[screen.vote], shown=shown, key=key, **self.contents(content)
+            ),
         )
         if receipt:
             self.check_receipt(receipt, act, content, shown)
@@ -162,11 +163,13 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         before, answer = self.count_log_and_messages(), self.sent.get(key)  # None for a withdrawal.
         form = {"round_id": self.round_ids[vote], "shown": db.read(self.shown, self.staff, who), "key": key}
         if answer is not None:
-            receipt = db.run(submit_signoff, self.of(who), **form, **self.contents(answer))
+            receipt = db.run(
+                submit_signoff, self.of(who), submitted=make_submitted(**form, **self.contents(answer))
+            )
             assert receipt.digest == digest
         if answer is None or answer.decision != "abstain":
             with pytest.raises(StaleDataError):
-                db.run(submit_signoff, self.of(who), **form, decision="abstain")
+                db.run(submit_signoff, self.of(who), submitted=make_submitted(**form, decision="abstain"))
         assert self.count_log_and_messages() == before
 
     @precondition(lambda self: self.model.vote)

@@ -19,6 +19,7 @@ from tests.signoffs.histories.expected import CONFLICT, FORBIDDEN
 from tests.signoffs.histories.setup_steps import BaseCampaignMachine
 from tests.signoffs.histories.strategies import ANSWER, MEMBER_INDEX
 from tests.signoffs.histories.vote import AnswerContent, RoundModel
+from tests.support.arguments import make_offline_entry
 
 FILES = SimpleNamespace(put=digest_bytes)
 
@@ -52,15 +53,17 @@ class OfflineAnswerRules(BaseCampaignMachine):
             offline.record_offline_answer,
             self.staff_user(person),
             "signoffs:answer:heard",
-            round_id=self.round_ids[screen.vote],
-            member_id=self.member(who),
-            heard=OfflineAnswerSource("Speaker of the company", "Head of Legal", Channel.telephone, at),
-            shown=shown,
-            uploads=[EvidenceUpload("note.txt", b"They rang at nine.")],
+            entry=make_offline_entry(
+                round_id=self.round_ids[screen.vote],
+                member_id=self.member(who),
+                heard=OfflineAnswerSource("Speaker of the company", "Head of Legal", Channel.telephone, at),
+                shown=shown,
+                uploads=[EvidenceUpload("note.txt", b"They rang at nine.")],
+                with_list=True,
+                key=new_id(),
+                **self.contents(content),
+            ),
             files=FILES,
-            with_list=True,
-            key=new_id(),
-            **self.contents(content),
         )
         if result:
             vote.heard[who] = (person, content, screen, at)

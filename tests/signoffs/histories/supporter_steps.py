@@ -38,6 +38,7 @@ from tests.signoffs.histories.setup_steps import BaseCampaignMachine
 from tests.signoffs.histories.strategies import MEMBER_INDEX
 from tests.signoffs.histories.vote import AnswerContent, DisplayedState, ExpectedSignoff
 from tests.signoffs.requests.helpers import read_secret
+from tests.support.arguments import countersigning_arguments, make_submitted
 
 _NAMING = st.sampled_from(["public", "addressee", "unnamed"])
 _DECISION = st.sampled_from(["accept", "accept", "reject"])
@@ -216,7 +217,7 @@ class SupporterRules(BaseCampaignMachine):
                 revision_digest=view.revision_digest,
                 frame_digest=view.frame_digest,
                 house=installation,
-                accept_empty_annex=True,
+                **countersigning_arguments(accept_empty_annex=True),
             )
         issuance.seal_issue(self.staff, issue_id=supplement.id, house=installation)
         after = db.read(letters.get_addenda, self.staff, issue_id=issue_id, name="addressee")
@@ -255,7 +256,9 @@ class SupporterRules(BaseCampaignMachine):
             shown = DisplayedDigests(view.revision_digest, None, view.consent_digest, view.frame_digest)
             db.run(declare_authority, act, round_id=round_id, title="Chair")
             answer = {"round_id": round_id, "shown": shown, "key": new_id(), **self.contents(signoff.content)}
-            self.attempt(set(), submit_signoff, act, "signoffs:signoff:placed", **answer)
+            self.attempt(
+                set(), submit_signoff, act, "signoffs:signoff:placed", submitted=make_submitted(**answer)
+            )
             supporter.state, supporter.signoff = "accepted", signoff
             self.seen["supporter signed again"] += 1
 

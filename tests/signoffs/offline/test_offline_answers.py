@@ -3,6 +3,7 @@
 import io
 from dataclasses import replace
 from datetime import UTC, datetime
+from types import SimpleNamespace
 
 import lxml.html
 import pytest
@@ -88,8 +89,9 @@ def test_only_a_lone_staff_user_confirms_in_one_step(site, office, record):  # n
     view, acme = office.send(), office.members["Acme, Inc."]
     path = f"/rounds/{view.id}/heard/{acme}"
     assert 'name="confirm" value="y"' in site.get(office.staff, path)
+    entry = SimpleNamespace(round_id=view.id, member_id=acme)
     with pytest.raises(StepUpRequiredError):
-        db.run(record_confirmed_answer, replace(office.staff, proof=None), round_id=view.id, member_id=acme)
+        db.run(record_confirmed_answer, replace(office.staff, proof=None), entry, files=None)
     system = system_actor(office.staff.at)
     person = db.run(create_person, system, email="kim@ha.example", name="Kim Roe", language="en")
     db.run(add_seat, system, person_id=person.id, member_id=None, roles=[Role.case_manager])

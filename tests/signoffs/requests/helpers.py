@@ -16,6 +16,7 @@ from portal.signoffs.requests import codes
 from portal.signoffs.requests import service as requests
 from tests.application.small_app import submit
 from tests.signoffs.scenario import CONSENTS
+from tests.support.arguments import make_submitted
 
 EMAIL = "counsel@company.example"
 PASSWORD = "kite harbour violin 57 maple"
@@ -109,12 +110,13 @@ def create_account(email=EMAIL, name="Kana Mori"):
     )
 
 
-def answer(scenario, member=0, round_id=None):
-    """Return the arguments of `submit_signoff` for an approval."""
-    return {
+def answer(scenario, member=0, round_id=None, **changes):
+    """Return an approval for `submit_signoff`."""
+    values = {
         "round_id": round_id or scenario.round.id,
         "decision": "approve",
         "shown": scenario.shown(scenario.member_ids[member]),
         "key": "a-form-key",
         "consents": CONSENTS,
     }
+    return make_submitted(**values | changes)

@@ -60,7 +60,7 @@ def asks_to_sign_in(response):
 def test_evidence_describes_requested_signers_authority_as_declared_not_verified(app, vote):
     act = get_signer_actor(app, vote, send_request(vote))
     with pytest.raises(ValidationError):
-        db.run(submit_signoff, act, **answer(vote))
+        db.run(submit_signoff, act, submitted=answer(vote))
     receipt = sign(vote, act).document
     evidence = receipt["act"]["evidence"]
     assert (evidence["authority"], evidence["authority_record"]) == ("General Counsel", None)
@@ -112,7 +112,7 @@ def test_code_session_cannot_access_other_campaign_or_company(app, vote):
     other_receipt = db.run(
         submit_signoff,
         vote.at(vote.signatories[vote.member_ids[1]], anonymous_actor().at),
-        **answer(vote, 1),
+        submitted=answer(vote, 1),
     )
     campaign_id, letter_id = db.run(create_test_campaign, vote.staff, member_ids=vote.member_ids)
     token = send_request(vote)
@@ -154,7 +154,7 @@ def test_revoking_request_rejects_answer_in_flight(app, vote):
     db.run(declare_authority, act, round_id=vote.round.id, title="General Counsel")
     manage(vote, dismiss_requests)
     with pytest.raises(Forbidden):
-        db.run(submit_signoff, act, **answer(vote))
+        db.run(submit_signoff, act, submitted=answer(vote))
 
 
 def test_code_session_actor_cannot_sign_in_new_round(app, vote):
@@ -162,7 +162,7 @@ def test_code_session_actor_cannot_sign_in_new_round(app, vote):
     db.run(declare_authority, act, round_id=vote.round.id, title="General Counsel")
     db.run(cancel_round, vote.staff, round_id=vote.round.id, reason="Starting again.")
     with pytest.raises(NotFound):
-        db.run(submit_signoff, act, **answer(open_vote(vote)))
+        db.run(submit_signoff, act, submitted=answer(open_vote(vote)))
 
 
 def test_works_delegate_cannot_sign_and_loses_access_when_signer_is_replaced(app, vote):

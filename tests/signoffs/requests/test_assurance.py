@@ -81,7 +81,7 @@ def test_sign_in_replaces_step_up_for_15_minutes_at_standard(app, vote):
 def test_evidence_omits_step_up_when_recent_sign_in_was_used(vote):
     act = vote.at(vote.signatories[vote.member_ids[0]], anonymous_actor().at)
     act = replace(act, proof=replace(act.proof, from_sign_in=True))
-    receipt = db.run(submit_signoff, act, **answer(vote)).document
+    receipt = db.run(submit_signoff, act, submitted=answer(vote)).document
     assert receipt["act"]["evidence"]["proof"] is None
     printed = dict(layout_v2._list_answer_rows(receipt, WordingV2("en")))
     assert "authority_stated_by" in printed  # The seat was granted without a verified claim.

@@ -33,6 +33,7 @@ from tests.signoffs.requests.helpers import (
     start_code_session,
 )
 from tests.signoffs.scenario import start_of_minute
+from tests.support.arguments import sending_arguments
 from tests.support.scenario_snapshots import run_or_restore
 
 SUCCESSOR = "successor@company.example"
@@ -169,7 +170,9 @@ def test_follow_up_keeps_signers_and_the_way_to_the_first_letter(issued):
     signers = db.read(list_signers, staff, letter_id=letter.id)
     assert {signer.email for signer in signers} == {EMAIL, SILENT}
     terms = {"rule": "1", "deadline": staff.at + timedelta(days=3)}
-    view = db.run(sending.send_for_signature, staff, letter_id=letter.id, signers=signers, **terms)
+    view = db.run(
+        sending.send_for_signature, staff, letter_id=letter.id, signers=signers, **sending_arguments(**terms)
+    )
     assert find_round(issued.token) == view.id
 
     client = client_with(issued.app, start_code_session(issued.token))
@@ -188,7 +191,9 @@ def test_link_prefers_its_supplement_and_announces_a_follow_up(issued):
     letter = db.run(follow_ups.create_follow_up_letter, staff, letter_id=original, text=text)
     signers = db.read(list_signers, staff, letter_id=letter.id)
     terms = {"rule": "1", "deadline": staff.at + timedelta(days=3)}
-    view = db.run(sending.send_for_signature, staff, letter_id=letter.id, signers=signers, **terms)
+    view = db.run(
+        sending.send_for_signature, staff, letter_id=letter.id, signers=signers, **sending_arguments(**terms)
+    )
     assert (find_round(issued.silent_token), find_round(issued.token)) == (scenario.round.id, view.id)
     assert "a different letter" not in issued.open_link(issued.silent_token)
 
@@ -252,7 +257,13 @@ def test_company_on_a_supplements_roll_without_a_request_can_be_asked(issued):
     scenario = issued.scenario
     signers = [Signer("Company 2, Inc.", "Kana Mori", SILENT, scenario.member_ids[2])]
     terms = {"rule": "1", "deadline": scenario.round.deadline}
-    db.run(sending.send_for_signature, scenario.staff, letter_id=scenario.letter_id, signers=signers, **terms)
+    db.run(
+        sending.send_for_signature,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        signers=signers,
+        **sending_arguments(**terms),
+    )
     assert list_addresses(issued, scenario.letter_id) == [SILENT]
 
 

@@ -36,7 +36,7 @@ def test_link_to_another_letter_cannot_read_declare_or_hand_over(app, vote):
 def test_link_alone_cannot_sign_prepare_read_correspondence_or_invite(app, vote):
     act = get_signer_actor(app, vote, send_request(vote))
     with pytest.raises(ValidationError):  # The signer has not declared their authority.
-        db.run(submit_signoff, act, **answer(vote))
+        db.run(submit_signoff, act, submitted=answer(vote))
     with pytest.raises(Forbidden, match="user account"):
         db.run(company_names.prepare_name, act, round_id=vote.round.id, shown="")
     with pytest.raises(NotFound):

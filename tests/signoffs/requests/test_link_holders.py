@@ -29,6 +29,7 @@ from portal.works.submissions.review import return_submission
 from tests.application.small_app import submit
 from tests.drafting.docx.word_editor import read_part
 from tests.signoffs.requests.helpers import anonymous_actor, configure, latest_token, read_secret
+from tests.support.arguments import circulation_arguments
 from tests.support.scenarios.office import LETTER
 from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_holders import JANE, LINES, OMAR, YUI, Holder, read_emails
@@ -131,7 +132,7 @@ def test_circulating_again_sends_no_separate_revision_email(office):
             office.staff,
             letter_id=office.letter.id,
             signers=signers,
-            note="Firmer.",
+            **circulation_arguments(note="Firmer."),
         )
     assert read_emails("drafting/published") == {}
 
@@ -239,6 +240,7 @@ def test_propose_a_change_opens_the_paragraph_ready_to_edit(app, office):
         office.staff,
         letter_id=office.letter.id,
         signers=read_signer_table(LINES).signers,
+        **circulation_arguments(),
     )
     client, path = app.test_client(), f"/sign/{latest_token()}"
     page = lxml.html.fromstring(client.get(path).text)
@@ -251,7 +253,13 @@ def test_propose_a_change_opens_the_paragraph_ready_to_edit(app, office):
 
 def test_link_gives_the_word_file_at_once_and_a_named_page_after_the_code(app, office):
     signers = read_signer_table(LINES).signers
-    db.run(sending.circulate_letter, office.staff, letter_id=office.letter.id, signers=signers)
+    db.run(
+        sending.circulate_letter,
+        office.staff,
+        letter_id=office.letter.id,
+        signers=signers,
+        **circulation_arguments(),
+    )
     client, link = app.test_client(), f"/sign/{latest_token()}"
     assert b"Harbour fees" in read_part(client.get(f"{link}/preview.pdf?as=docx").data, "word/document.xml")
     target = f"/campaigns/{office.letter.campaign_id}/works"

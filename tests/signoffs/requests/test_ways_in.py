@@ -11,6 +11,7 @@ from portal.members.people.service import add_colleague
 from portal.sending.service import circulate_letter
 from portal.sending.signers import read_signer_table
 from tests.signoffs.requests.helpers import PASSWORD, configure
+from tests.support.arguments import circulation_arguments
 from tests.support.scenarios.office import LINES
 from tests.support.scenarios.ways_in import COMPANY_ACCEPT, COMPANY_SIGN_IN, RECORDED, acme
 from tests.support.sending.fixtures import app, office
@@ -175,7 +176,6 @@ def test_circulating_at_strict_emails_the_message_to_users_and_newcomers(acme):
         acme.staff,
         letter_id=acme.office.letter.id,
         signers=signers,
-        strict=True,
-        message=message,
+        **circulation_arguments(strict=True, message=message),
     )
     assert [find_last(signer.email, message) for signer in signers] == [message, message]

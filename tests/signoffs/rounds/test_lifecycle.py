@@ -31,6 +31,7 @@ from portal.signoffs.rounds.queries import find_carried_round
 from portal.signoffs.tally import current_signoffs, list_signoff_history
 from tests.conftest import make_actor
 from tests.signoffs.scenario import AT, BOTH_LEVELS, DEADLINE, DUE, LATER, make_submission
+from tests.support.arguments import make_submitted
 from tests.support.read_confirmations import store_read_confirmation
 
 
@@ -400,19 +401,20 @@ def test_signing_needs_signatory_on_roll_with_recent_step_up(scenario):
             db.run(
                 submit_signoff,
                 act,
-                round_id=scenario.round.id,
-                decision="abstain",
-                shown=scenario.shown(member),
-                key="12345678",
+                submitted=make_submitted(
+                    round_id=scenario.round.id,
+                    decision="abstain",
+                    shown=scenario.shown(member),
+                    key="12345678",
+                ),
             )
     with pytest.raises(NotFound):
         db.run(
             submit_signoff,
             signatory,
-            round_id="0" * 32,
-            decision="abstain",
-            shown=scenario.shown(member),
-            key="12345678",
+            submitted=make_submitted(
+                round_id="0" * 32, decision="abstain", shown=scenario.shown(member), key="12345678"
+            ),
         )
 
 

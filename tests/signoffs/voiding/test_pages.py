@@ -106,7 +106,7 @@ def sign_by_link(app, scenario):
     token = send_request(scenario)
     act = get_signer_actor(app, scenario, token)
     db.run(declare_authority, act, round_id=scenario.round.id, title="General Counsel")
-    return token, act, db.run(submit_signoff, act, **answer(scenario)).signoff
+    return token, act, db.run(submit_signoff, act, submitted=answer(scenario)).signoff
 
 
 @pytest.mark.variation

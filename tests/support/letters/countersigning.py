@@ -2,6 +2,7 @@
 
 from portal import db
 from portal.letters.issuance import service as issuance
+from tests.support.arguments import countersigning_arguments
 
 
 def sign_and_issue(scenario, installation, act=None):
@@ -12,5 +13,5 @@ def sign_and_issue(scenario, installation, act=None):
         revision_digest=scenario.round.revision_digest,
         frame_digest=scenario.round.frame_digest,
         house=installation,
-        accept_empty_annex=True,
+        **countersigning_arguments(accept_empty_annex=True),
     )

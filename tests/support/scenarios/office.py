@@ -21,6 +21,7 @@ from portal.sending.review import build_review
 from portal.sending.signers import read_signer_table
 from tests.conftest import make_actor
 from tests.signoffs.scenario import start_of_minute
+from tests.support.arguments import sending_arguments
 from tests.support.db_snapshots import fill_or_restore
 
 LETTER = "# Harbour fees\n\nDear Minister,\n\nPlease keep the fees as they are.\n\nYours sincerely,"
@@ -40,7 +41,13 @@ class Office:
         arguments = {"rule": "2/3", "deadline": self.staff.at + timedelta(days=7), **changes}
         act = arguments.pop("act", self.staff)
         signers = read_signer_table(lines).signers if isinstance(lines, str) else lines
-        return db.run(sending.send_for_signature, act, letter_id=self.letter.id, signers=signers, **arguments)
+        return db.run(
+            sending.send_for_signature,
+            act,
+            letter_id=self.letter.id,
+            signers=signers,
+            **sending_arguments(**arguments),
+        )
 
     def review(self, lines=LINES):
         signers = read_signer_table(lines).signers

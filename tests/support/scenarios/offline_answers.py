@@ -18,6 +18,7 @@ from portal.signoffs.tally import current_signoffs
 from tests.conftest import make_actor
 from tests.members.conftest import make_person
 from tests.signoffs.scenario import AT
+from tests.support.arguments import make_offline_entry
 
 PDF = b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n"
 LATER = AT + timedelta(hours=2)
@@ -56,7 +57,6 @@ def record_answer(scenario, member=0, decision="approve", *, act=None, **more):
         ),
         "shown": scenario.shown(member_id),
         "uploads": [EvidenceUpload("note.pdf", PDF)],
-        "files": scenario.files,
         "key": new_id(),
         "consents": {"text": True, "mandate": True, "listing": "withheld"},
         **more,
@@ -65,10 +65,10 @@ def record_answer(scenario, member=0, decision="approve", *, act=None, **more):
     return db.run(
         offline.record_offline_answer,
         act,
-        round_id=scenario.round.id,
-        member_id=member_id,
-        decision=decision,
-        **values,
+        entry=make_offline_entry(
+            round_id=scenario.round.id, member_id=member_id, decision=decision, **values
+        ),
+        files=scenario.files,
     )
 
 

@@ -26,6 +26,7 @@ from portal.signoffs.receipts.document import DisplayedDigests
 from tests.conftest import make_actor
 from tests.signoffs.requests.helpers import client_with, configure, read_secret
 from tests.signoffs.scenario import CONSENTS
+from tests.support.arguments import make_submitted
 from tests.support.scenarios.enrolment import accept_as_invitee
 from tests.support.scenarios.office import LETTER, restore_office
 from tests.support.sessions import ensure_authenticator, next_code, restore_step_up, start_test_session
@@ -82,7 +83,7 @@ class Replacement:
         kana = make_actor(Role.signatory, at=datetime.now(UTC) + timedelta(seconds=1), **identity)
         shown = DisplayedDigests(view.revision_digest, None, view.consent_digest, view.frame_digest)
         answer = {"decision": "approve", "consents": CONSENTS, "shown": shown, "key": new_id()}
-        return db.run(submit_signoff, kana, round_id=view.id, **answer)
+        return db.run(submit_signoff, kana, submitted=make_submitted(round_id=view.id, **answer))
 
     def fill(self, response, field="email", **entries):
         self.page, self.entries = response, entries

@@ -9,6 +9,7 @@ from portal.sending.signers import read_signer_table
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from tests.identity.pages import small_app
 from tests.signoffs.rounds.review_form import read_review_form
+from tests.support.arguments import circulation_arguments
 from tests.support.scenarios.office import LINES, restore_office
 from tests.support.sessions import client_for
 
@@ -28,7 +29,13 @@ class Unticking:
 
     def circulate(self):
         signers = read_signer_table(FOUR).signers
-        db.run(sending.circulate_letter, self.staff, letter_id=self.letter_id, signers=signers)
+        db.run(
+            sending.circulate_letter,
+            self.staff,
+            letter_id=self.letter_id,
+            signers=signers,
+            **circulation_arguments(),
+        )
 
     def open_signers(self):
         """Return the form of Signers, and its companies' tick boxes by label."""

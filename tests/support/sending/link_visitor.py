@@ -18,6 +18,7 @@ from portal.sending.drafts import create_letter
 from portal.sending.signers import read_signer_table
 from tests.application.html_checks import ValidatingClient
 from tests.signoffs.requests.helpers import anonymous_actor
+from tests.support.arguments import circulation_arguments
 from tests.support.scenarios.office import LETTER, LINES
 from tests.support.sessions import restore_step_up
 from tests.support.signing import read_submission
@@ -99,7 +100,13 @@ def letter(app, office):
 def circulate(office, lines=LINES, **changes):
     arguments = {"message": "Thoughts?", "deadline": office.staff.at + timedelta(days=3), **changes}
     signers = read_signer_table(lines).signers
-    db.run(sending.circulate_letter, office.staff, letter_id=office.letter.id, signers=signers, **arguments)
+    db.run(
+        sending.circulate_letter,
+        office.staff,
+        letter_id=office.letter.id,
+        signers=signers,
+        **circulation_arguments(**arguments),
+    )
 
 
 def revise(office, **changes):

@@ -8,4 +8,4 @@ from tests.signoffs.requests.helpers import answer
 
 def sign(vote, act, **changes):
     db.run(declare_authority, act, round_id=vote.round.id, title="General Counsel")
-    return db.run(submit_signoff, act, **answer(vote, **changes))
+    return db.run(submit_signoff, act, submitted=answer(vote, **changes))

@@ -31,6 +31,7 @@ from portal.works.submissions.review import return_submission
 from portal.works.submissions.service import submit_list
 from tests.application.small_app import client_of, submit
 from tests.identity.pages import small_app
+from tests.support.arguments import circulation_arguments
 from tests.support.scenarios.office import LETTER, create_office
 from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_holders import JANE, LINES, YUI, Holder, read_emails
@@ -60,7 +61,13 @@ class Site:
         office.letter = db.run(create_letter, office.staff, **values, collects_works=True)
         if for_comments:
             signers = read_signer_table(LINES).signers
-            db.run(sending.circulate_letter, office.staff, letter_id=office.letter.id, signers=signers)
+            db.run(
+                sending.circulate_letter,
+                office.staff,
+                letter_id=office.letter.id,
+                signers=signers,
+                **circulation_arguments(),
+            )
         else:
             office.send(LINES)
         self.app, self.office, self.staff = app, office, client_of(app, office.staff)
