@@ -18,6 +18,7 @@ from portal.core.permissions import Permission
 from portal.jobs import queue
 from portal.notifications import failed_jobs, outbox, queue_status
 from portal.notifications.declarations import EMAILS
+from portal.notifications.diagnostics import check_links
 from portal.notifications.email_states import TEST_INBOX, get_email_state
 from portal.notifications.failures import resend, warning
 from portal.notifications.graph.sign_in import describe_failure
@@ -30,7 +31,7 @@ from portal.web.components.tables import TableColumn, TableFilter, TableSpec
 from portal.web.context import current_actor
 from portal.web.hooks import get_hooks
 from portal.web.installation import current_installation, current_settings
-from portal.web.local_access import is_inbox_available
+from portal.web.local_access import is_inbox_available, uses_stored_mail_server
 from portal.web.responses import flash_and_redirect, make_download_response
 
 bp = Blueprint("notifications", __name__)
@@ -105,6 +106,7 @@ def index() -> ResponseReturnValue:
         messages, count = db.read(outbox.list_messages, current_actor(), **filters, page=page)
     return render_template(
         "notifications/index.html",
+        mail_warning=get_mail_warning(),
         messages=messages,
         kinds=KIND_LABELS,
         states={**STATE_LABELS, TEST_INBOX: (msg("In test inbox"), "plain")},
@@ -166,14 +168,22 @@ def dismiss_jobs() -> ResponseReturnValue:
 # --- Warning to staff ---
 
 
-@bp.app_template_global()
 def get_mail_warning(about: tuple[str, ...] = ()) -> warning.MailWarning | None:
     """Return the facts for ``notifications/warning.html``, or None unless the user can read the email log."""
     act = current_actor()
-    found = db.read(warning.get_mail_warning, act, about) if act.may(Permission.messages_read) else None
-    if found and found.reason and current_installation().current().settings.uses_graph:
+    if not act.may(Permission.messages_read):
+        return None
+    found = replace(db.read(warning.get_mail_warning, act, about), has_no_server=lacks_mail_server())
+    if found.reason and current_installation().current().settings.uses_graph:
         return replace(found, advice=describe_failure(found.reason))
     return found
+
+
+@bp.app_template_global("local_links_warning")
+def get_links_warning() -> LazyMessage | None:
+    """Return a warning if real emails would link to this computer."""
+    settings = current_settings()
+    return check_links(settings, has_stored_server=settings.local and uses_stored_mail_server())
 
 
 @bp.app_template_global()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 from itertools import takewhile
@@ -11,14 +11,22 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
+from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.letters.dto import IssueView
 from portal.letters.service import list_campaign_issues
+from portal.letters.signer_summary import LetterWithdrawal, find_letter_withdrawal
 from portal.members.dto import InvitationView
+from portal.members.invitations.joining import NameProposal, list_visible_name_proposals
 from portal.signoffs import service as signoffs
+from portal.signoffs.corrections.amendment_rules import AnswerValidity
+from portal.signoffs.corrections.objections import count_approvals_by_validity
+from portal.signoffs.dto import RoundView
+from portal.signoffs.offline.queries import OfflineAnswerView, list_unconfirmed_answers
 from portal.signoffs.rounds.overview import RoundOverview, get_round_overview
-from portal.signoffs.rounds.queries import list_letter_rounds
+from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.status import progress, todo
+from portal.status.company_table import list_late_rounds
 from portal.status.progress import CampaignStatus
 from portal.status.todo import CampaignTodos
 
@@ -38,6 +46,20 @@ class StatusPage:
     has_offline_answers: bool = False
     earlier_issues: tuple[IssueView, ...] = ()
     """The case's letters that were issued before this one, without their supplements."""
+    has_additions: bool = False
+    """Whether a supplement has added signatures to the issued letter."""
+    withdrawal: LetterWithdrawal | None = None
+    """If the round ended without a letter, the withdrawal of the letter that it was to supplement."""
+    unconfirmed: Sequence[OfflineAnswerView] = ()
+    """The round's offline answers that await a colleague."""
+    name_proposals: Sequence[NameProposal] = ()
+    outdated_signatures: int = 0
+    """The number of signatures that corrections have set aside, for a user who can correct the text."""
+
+    @property
+    def round(self) -> RoundView | None:
+        """The round that the page is about. ``status.round`` can also be one that has ended."""
+        return self.status.round if self.signing else None
 
     @property
     def mail_scope(self) -> tuple[str, ...]:
@@ -114,7 +136,30 @@ def get_round_status_page(
         invited_officers=todo.list_awaited_officers(session, status),
         has_offline_answers=todo.has_offline_answers(session, round_),
         earlier_issues=_list_earlier_issues(session, status),
+        has_additions=any(view.frozen_at for view in list_late_rounds(session, status)),
+        withdrawal=_find_withdrawal(session, round_),
+        unconfirmed=list_unconfirmed_answers(session, act, round_=round_),
+        name_proposals=_list_name_proposals(session, act, round_),
+        outdated_signatures=_count_outdated_signatures(session, act, round_),
     )
+
+
+def _find_withdrawal(session: Session, round_: RoundView) -> LetterWithdrawal | None:
+    if round_.leads_to_letter or not (round_.frozen_at or round_.superseded):
+        return None
+    return find_letter_withdrawal(session, round_.letter_id, with_reason=True)
+
+
+def _list_name_proposals(session: Session, act: Actor, round_: RoundView) -> list[NameProposal]:
+    proposals = list_visible_name_proposals(session, act) if round_.accepts_names else []
+    member_ids = {line.member_id for line in get_roll(session, round_.id)} if proposals else set()
+    return [proposal for proposal in proposals if proposal.member_id in member_ids]
+
+
+def _count_outdated_signatures(session: Session, act: Actor, round_: RoundView) -> int:
+    if not (round_.amendments and act.may(Permission.correction_propose)):
+        return 0
+    return count_approvals_by_validity(session, act, round_id=round_.id).get(AnswerValidity.stale, 0)
 
 
 def _list_earlier_issues(session: Session, status: CampaignStatus) -> tuple[IssueView, ...]:

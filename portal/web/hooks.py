@@ -62,6 +62,9 @@ class Hooks:
     # Settings saved in the browser (`portal.ops.settings.service`)
     has_stored_mail_server: Callable[[], bool]
 
+    # Whether anything reads the bounces (`portal.ops.mailbox`)
+    are_bounces_checked: Callable[[Actor], bool]
+
     # Whether the saved mail settings have worked (`portal.ops.settings.mail_check`)
     has_mail_worked: Callable[[Session, Actor], bool] = field(
         default=lambda _session, _act: False, kw_only=True

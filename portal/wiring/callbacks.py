@@ -21,6 +21,7 @@ from portal.letters.register.readers import configure_delivery_check
 from portal.members.invitations.answers import SsoRegistryAdapter
 from portal.members.seats.service import configure_request_revocation
 from portal.notifications.failures.resend import ResendPolicy
+from portal.ops import mailbox
 from portal.ops.settings import mail_check
 from portal.ops.settings import service as stored_settings
 from portal.privacy.purge import read_retention_period
@@ -72,6 +73,7 @@ def create_hooks(installation: Installation) -> Hooks:
         describe_seal=partial(describe_seal, installation),
         check_draft=partial(check_draft, installation),
         has_stored_mail_server=stored_settings.has_stored_mail_server,
+        are_bounces_checked=lambda act: mailbox.are_bounces_checked(installation.current().settings, act),
         has_mail_worked=mail_check.has_worked,
     )
 

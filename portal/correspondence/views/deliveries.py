@@ -61,9 +61,8 @@ def describe_delivery(view: DeliveryView) -> dict[str, object]:
     }
 
 
-@bp.app_template_global()
 def get_letter_deliveries(issue_id: str) -> IssueCorrespondence:
-    """Return a letter with its deliveries, for ``correspondence/issued.html``."""
+    """Return a letter with its deliveries."""
     return db.read(
         service.get_issue_correspondence, current_actor(), issue_id=issue_id, today=get_association_date()
     )

@@ -178,8 +178,7 @@ def early_kit(issue_id: str) -> ResponseReturnValue:
     return _send_press_kit(page, draft)
 
 
-@bp.app_template_global("preview_press_statement")
-def _preview_press_statement(issue_id: str, is_delivered: bool) -> tuple[press_text.PressText, Document]:
+def preview_press_statement(issue_id: str, is_delivered: bool) -> tuple[press_text.PressText, Document]:
     """Return the saved or suggested prose, and the whole statement, as they would be published."""
     page = db.read(letters.preview_public_letter, current_actor(), issue_id=issue_id)
     text = db.fetch(press.load_press_text, page, db.fetch(press.suggest_press_text, page, is_delivered))
@@ -209,7 +208,7 @@ def publication(issue_id: str) -> ResponseReturnValue:
     )
     if isinstance(result, FormRedisplay):
         saved = db.fetch(press_text.find_press_text, issue_id)
-        shown, document = _preview_press_statement(issue_id, get_letter_deliveries(issue_id).is_delivered)
+        shown, document = preview_press_statement(issue_id, get_letter_deliveries(issue_id).is_delivered)
         return render_template(
             "correspondence/publication.html",
             issue=page.issue,

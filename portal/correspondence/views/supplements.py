@@ -12,17 +12,10 @@ from portal.correspondence import forms
 from portal.correspondence.views.base import bp
 from portal.letters import service as letters
 from portal.letters import supplements as letter_supplements
-from portal.letters.register.addenda import LetterAddenda
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import FormRedisplay, submit_form
 from portal.web.responses import flash_and_redirect
-
-
-@bp.app_template_global()
-def get_staff_addenda(issue_id: str) -> LetterAddenda:
-    """Return a sealed letter's addenda, including unpublished ones, for staff."""
-    return db.read(letters.get_addenda, current_actor(), issue_id=issue_id, name="addressee", internal=True)
 
 
 @route(bp, "/issues/<issue_id>/supplements", Permission.letter_withdraw, methods=("GET", "POST"))

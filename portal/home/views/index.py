@@ -20,6 +20,7 @@ from portal.letters import service as letters
 from portal.letters.views.letters import VerifyForm
 from portal.members.invitations.referrals import list_invitations_needing_action
 from portal.members.setup.first_run import needs_setup
+from portal.notifications.views import get_mail_warning
 from portal.signoffs.requests import mailbox
 from portal.status import todo
 from portal.web.access import public, route
@@ -87,6 +88,7 @@ def _render_letters(act: Actor) -> str:
     statuses = [row.status for row in rows]
     return render_template(
         "home/staff.html",
+        mail_warning=get_mail_warning(),
         rows=rows,
         page=page,
         pages=pages,

@@ -33,6 +33,7 @@ from portal.letters.bundles import tasks as bundle_tasks
 from portal.letters.file_names import build_file_name
 from portal.letters.issuance import cancellation, download_links, preview
 from portal.letters.issuance import service as issuance
+from portal.letters.issuance.sealing_status import get_sealing_status
 from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.letters.record import images
 from portal.letters.record.editions import is_confidential
@@ -40,9 +41,9 @@ from portal.letters.record.schedule import build_schedule_workbook, is_schedule_
 from portal.letters.register import certificates, withdrawals
 from portal.letters.verification import service as verification
 from portal.letters.views.base import bp, send_download
+from portal.letters.views.countersign import load_issue_review
 from portal.signoffs.views.countersign import add_differences
 from portal.signoffs.views.links import render_expired_link
-from portal.tasks import service as tasks
 from portal.web.access import public, route
 from portal.web.context import current_actor, current_language
 from portal.web.form_errors import collect_form_errors
@@ -154,8 +155,9 @@ def reserve(letter_id: str) -> ResponseReturnValue:
     preview = db.read(issuance.preview_issue, current_actor(), letter_id=letter_id)
     if preview.round:
         problems = add_differences(current_actor(), preview.round, problems)
+    review = load_issue_review(current_actor(), preview.round) if preview.round else None
     return render_template(
-        "letters/reserve.html", form=form, preview=preview, problems=problems
+        "letters/reserve.html", form=form, preview=preview, review=review, problems=problems
     ), 422 if problems else 200
 
 
@@ -198,29 +200,9 @@ def _render_issue_page(
         error=error,
         departed=withdrawn,
         holds=quorum_holds,
+        sealing_status=db.read(get_sealing_status, act, issue_id) if issue.state == "reserved" else None,
         **(_get_addenda_context(issue_id) if editions else {}),
     )
-
-
-@bp.app_template_global()
-def get_sealing_status(issue_id: str) -> dict[str, object]:
-    """Return the progress of sealing and, for staff, the last error, for ``letters/sealing.html``."""
-    act = current_actor()
-    error = db.read(cancellation.find_sealing_error, act, issue_id=issue_id) if act.is_staff else None
-    return {
-        "task": db.fetch(tasks.find_task_by_key, issuance.get_seal_job_key(issue_id)),
-        "now": act.at,
-        "error": error,
-        "record_problem": db.fetch(issuance.check_issue_record, issue_id) if act.is_staff else None,
-        "awaits_timestamp": (error or "").startswith(issuance.TIMESTAMP_WAIT_PREFIX),
-        "grace_minutes": int(issuance.TIMESTAMP_GRACE.total_seconds() // 60),
-    }
-
-
-@bp.app_template_global()
-def get_embargo_end(issue_id: str) -> datetime | None:
-    """Return the scheduled publication time of a letter that the page already shows."""
-    return db.fetch(service.get_embargo_end, issue_id)
 
 
 def _get_addenda_context(issue_id: str) -> dict[str, object]:

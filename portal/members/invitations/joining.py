@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from datetime import datetime
+from typing import NamedTuple
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -153,6 +154,23 @@ def list_corrected_contacts(session: Session) -> list[tuple[MemberView, datetime
     """Return each member whose contact corrected their own name or job title, with the time."""
     query = sa.select(Member).where(Member.proposed_at >= Member.joined_at)
     return [(member_view(row), row.proposed_at) for row in session.scalars(query) if row.proposed_at]
+
+
+class NameProposal(NamedTuple):
+    """A company's printed names, and those that it asks for."""
+
+    member_id: str
+    current: Mapping[str, str]
+    proposed: Mapping[str, str]
+
+
+def list_visible_name_proposals(session: Session, act: Actor) -> list[NameProposal]:
+    """Return the proposals that await a decision and that the actor may see."""
+    return [
+        NameProposal(member.id, get_printed_names(member), proposed)
+        for member, proposed in list_name_proposals(session)
+        if act.may(Permission.member_read) or member.id == act.member_id
+    ]
 
 
 def list_name_proposals(session: Session) -> list[tuple[MemberView, Mapping[str, str]]]:

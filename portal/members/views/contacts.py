@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
@@ -21,10 +19,10 @@ from portal.members.dto import InvitationView
 from portal.members.forms.joining import NAME_FIELDS, InviteContactsForm
 from portal.members.invitations import contacts
 from portal.members.invitations.joining import (
+    NameProposal,
     decide_proposed_names,
-    get_printed_names,
     has_joined,
-    list_name_proposals,
+    list_visible_name_proposals,
 )
 from portal.members.invitations.revocation import can_join_without_account
 from portal.members.views.base import bp
@@ -69,14 +67,8 @@ def invite_contacts() -> ResponseReturnValue:
 
 
 @bp.app_template_global("name_proposals")
-def _list_proposals() -> list[tuple[str, Mapping[str, str], Mapping[str, str]]]:
-    """Return the member ID, current names and proposed names of each proposal that the reader may see."""
-    act = current_actor()
-    return [
-        (member.id, get_printed_names(member), proposed)
-        for member, proposed in db.fetch(list_name_proposals)
-        if act.may(Permission.member_read) or member.id == act.member_id
-    ]
+def _list_proposals() -> list[NameProposal]:
+    return db.read(list_visible_name_proposals, current_actor())
 
 
 @route(bp, "/members/<member_id>/name", Permission.member_edit, methods=["POST"])

@@ -38,6 +38,7 @@ class MailWarning:
     """The server's reply, for each address to which it has refused an email for hours."""
     advice: LazyMessage | None = field(default=None, compare=False)
     """What an administrator must do to end the pause."""
+    has_no_server: bool = field(default=False, compare=False)
 
 
 def get_mail_warning(session: Session, act: Actor, about: tuple[str, ...] = ()) -> MailWarning:

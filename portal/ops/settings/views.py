@@ -18,7 +18,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.seal.signer import SealKeyError
 from portal.letters.verification.service import EXPIRY_WARNING
 from portal.notifications import imap
-from portal.notifications.diagnostics import check_links, send_test_email
+from portal.notifications.diagnostics import send_test_email
 from portal.notifications.graph.sign_in import build_sign_in_url
 from portal.ops import mail_sign_in, mailbox
 from portal.ops.settings import changes, mail_check, seals, store
@@ -41,9 +41,8 @@ from portal.ops.system.records import get_records
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user
 from portal.web.hooks import get_hooks
-from portal.web.installation import current_installation, current_settings
+from portal.web.installation import current_installation
 from portal.web.kept_files import keeps_no_files
-from portal.web.local_access import uses_stored_mail_server
 from portal.web.responses import flash_and_redirect, flash_problem
 
 bp = Blueprint("settings", __name__)
@@ -89,17 +88,6 @@ def test_email() -> ResponseReturnValue:
         return msg("Test email sent to %(email)s. The mailbox can be checked for bounces.", email=address)
 
     return _run_test(_load_mail_form(is_submitted=False), send, _render_email, "settings.email")
-
-
-@bp.app_template_global("local_links_warning")
-def _get_links_warning() -> LazyMessage | None:
-    settings = current_settings()
-    return check_links(settings, has_stored_server=settings.local and uses_stored_mail_server())
-
-
-@bp.app_template_global()
-def are_bounces_checked() -> bool:
-    return mailbox.are_bounces_checked(current_installation().current().settings, current_actor())
 
 
 def _can_send(settings: Settings) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from dataclasses import dataclass
 
 from flask import render_template, request
 from flask.typing import ResponseReturnValue
@@ -11,31 +11,39 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, ValidationError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.notifications import mailer
 from portal.sending.forms import SignOnLinkForm
 from portal.sending.views.base import bp
 from portal.signoffs import service as signoffs
 from portal.signoffs.sign_on import links
+from portal.signoffs.sign_on.links import SignOnLinkView
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_errors import to_form_errors
 from portal.web.responses import flash_and_redirect
 
 
-@bp.app_template_global()
-def sign_on_controls(round_id: str) -> dict[str, Any]:
-    """Return the letter's ``link``, its ``url`` and ``form``, and any ``obstacle`` to opening it."""
-    return db.read(_load_controls, current_actor(), round_id)
+@dataclass(frozen=True)
+class LinkControls:
+    """What the ``controls`` macro of ``sending/sign_on_parts.html`` renders."""
+
+    round_id: str
+    link: SignOnLinkView | None
+    url: str
+    form: SignOnLinkForm
+    obstacle: LazyMessage | None
+    """Why the link cannot be opened."""
 
 
-def _load_controls(session: Session, act: Actor, round_id: str) -> dict[str, Any]:
+def load_link_controls(session: Session, act: Actor, round_id: str) -> LinkControls:
+    """Return the controls, given a round of the original letter."""
     letter_id = signoffs.get_round(session, act, round_id=round_id).letter_id
     link = links.get_link(session, act, letter_id=letter_id)
     form = SignOnLinkForm(formdata=None, obj=link)
     url = mailer.get_mailer().base_url + link.path if link and link.path else ""
-    return {"link": link, "url": url, "form": form, "obstacle": links.find_obstacle(session, letter_id)}
+    return LinkControls(round_id, link, url, form, links.find_obstacle(session, letter_id))
 
 
 @route(bp, "/rounds/<round_id>/sign-on-link", Permission.round_open, methods=("POST",))

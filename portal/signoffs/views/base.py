@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -162,11 +162,18 @@ def get_section_headings(act: Actor, revision_id: str) -> dict[str, str]:
     }
 
 
-@bp.app_template_global("change_signer_url")
-def _get_change_signer_url(invitation: InvitationView) -> str | None:
-    """Return the URL of "Change signer" if the invitation came with a letter, and the actor can use it."""
-    may_change = current_actor().may(Permission.round_remind)
-    letter_id = db.fetch(find_invitation_letter, invitation.id) if may_change else None
-    return letter_id and url_for(
-        "signoffs.request_signer", letter_id=letter_id, member_id=invitation.member_id
-    )
+@bp.app_template_global()
+def map_change_signer_urls(invitations: Iterable[InvitationView]) -> dict[str, str]:
+    """Return the URL of "Change signer" for each redirected invitation that came with a letter, by its id.
+
+    The result is empty unless the actor can change signers.
+    """
+    if not current_actor().may(Permission.round_remind):
+        return {}
+    return {
+        invitation.id: url_for("signoffs.request_signer", letter_id=letter_id, member_id=invitation.member_id)
+        for invitation in invitations
+        if invitation.state == "redirected"
+        and not invitation.settled_at
+        and (letter_id := db.fetch(find_invitation_letter, invitation.id))
+    }

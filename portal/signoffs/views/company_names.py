@@ -21,7 +21,6 @@ from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.forms.answers import ConfirmNameForm, SupporterNameForm
 from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.rounds.frame import list_issuer_ids
-from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.sign_on import names
 from portal.signoffs.views.base import bp, refresh_shown_field
 from portal.web.access import route
@@ -130,8 +129,3 @@ def _submit(form: ConfirmNameForm, round_id: str, *, to_prepare: bool) -> LazyMe
         signer_name=name,
     )
     return msg("Name confirmed.") if name else msg("Company name confirmed.")
-
-
-@bp.app_template_global("roll_member_ids")
-def _get_roll_member_ids(round_id: str) -> set[str]:
-    return {line.member_id for line in db.fetch(get_roll, round_id)}

@@ -118,18 +118,6 @@ def corrected_for(round_id: str, member_id: str) -> objections.AmendedAnswerStat
 
 
 @bp.app_template_global()
-def correction_state(
-    round_id: str,
-) -> tuple[corrections.CorrectionView | None, dict[str, int]]:
-    """Return the pending correction and the number of approvals by validity, for the staff page."""
-    act = current_actor()
-    counts = db.read(objections.count_approvals_by_validity, act, round_id=round_id)
-    return db.read(corrections.get_pending_correction, act, round_id=round_id), {
-        validity.value: counts[validity] for validity in counts
-    }
-
-
-@bp.app_template_global()
 def is_being_signed(letter_id: str) -> bool:
     """Return True if the letter has a vote that accepts answers or can be reopened, for the editor."""
     return db.read(edits.find_editable_round, current_actor(), letter_id=letter_id) is not None

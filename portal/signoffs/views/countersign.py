@@ -20,7 +20,6 @@ from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.rounds import deferral, progress
 from portal.signoffs.signed_works import entries
 from portal.signoffs.views.base import bp, refresh_digest_fields
-from portal.web.context import current_actor
 from portal.web.form_errors import to_form_errors
 
 TITLE_SEPARATORS = {"ja": "　"}
@@ -54,10 +53,8 @@ def add_differences(act: Actor, view: RoundView, problems: tuple[FieldError, ...
     return problems
 
 
-@bp.app_template_global()
-def letter_entries(view: RoundView) -> list[entries.LetterEntry]:
+def list_letter_entries(act: Actor, view: RoundView) -> list[entries.LetterEntry]:
     """Return, for staff, the members and supporters that the round's letter would include, in its order."""
-    act = current_actor()
     found = db.fetch(entries.list_entries, view, act.at) if act.is_staff else []
     language = act.language if act.language in view.subject else next(iter(view.subject))
     return sorted(found, key=lambda entry: _get_position(view, entry.line, language))
@@ -68,13 +65,6 @@ def _get_position(view: RoundView, line: RollLine, language: str) -> tuple[objec
     rule = OrderRule(view.frame["order"])
     keys = compute_sort_keys(asdict(line), rule, [language]) if view.frame.get("layout", 0) >= 15 else {}
     return line.is_supporter, keys.get(language, []), get_sort_key(line, rule)
-
-
-@bp.app_template_global("list_returned_lists")
-def _list_returned_lists(view: RoundView) -> list[entries.ReturnedList]:
-    """Return, for staff, the signed lists that were returned to their companies."""
-    act = current_actor()
-    return db.fetch(entries.list_returned, view, act.at) if act.is_staff else []
 
 
 @bp.app_template_global()

@@ -91,11 +91,6 @@ def by_which_way(channel: str) -> str:
     return CHANNEL_LABELS[Channel(channel)].render(current_language())
 
 
-@bp.app_template_global("unconfirmed_answers")
-def _list_unconfirmed(round_: RoundView) -> list[OfflineAnswerView]:
-    return db.read(list_unconfirmed_answers, current_actor(), round_=round_)
-
-
 @route(bp, "/rounds/<round_id>/heard", Permission.answer_record)
 def heard(round_id: str) -> ResponseReturnValue:
     """List a round's offline answers and the members for which one can be recorded."""
@@ -320,7 +315,11 @@ def render_record_page(
         changed_at=None if _is_first_version(view) else changed_at,
         prints_signer=view.frame.get("presentation", {}).get("signatories") == "signers"
         or member_id in list_issuer_ids(view.frame),
-        pending=[answer for answer in _list_unconfirmed(view) if answer.member_id == member_id],
+        pending=[
+            answer
+            for answer in db.read(list_unconfirmed_answers, act, round_=view)
+            if answer.member_id == member_id
+        ],
         exhibits_stay=bool(db.fetch(list_staying_exhibits, view.campaign_id, view.frame)),
         is_pdf=revision.document.pdf is not None,
         form=form,

@@ -9,23 +9,12 @@ from portal import db
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.signoffs import service
-from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.rounds.closing import abandon_letter
-from portal.signoffs.rounds.earlier_signers import find_objectors, list_earlier_signers
 from portal.signoffs.rounds.what_if import simulate_approvals
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.responses import flash_and_redirect
-
-
-@bp.app_template_global("list_earlier_signers")
-def _list_earlier_signers(view: RoundView, *, objected: bool = False) -> list[RollLine]:
-    lines, objectors = (
-        db.read(list_earlier_signers, current_actor(), view=view),
-        db.fetch(find_objectors, view),
-    )
-    return [line for line in lines if (line.member_id in objectors) == objected]
 
 
 @route(bp, "/drafts/<letter_id>/abandon", Permission.letter_abandon, methods=("POST",))

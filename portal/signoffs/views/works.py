@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any
 
 from flask import redirect, render_template, request, url_for
@@ -17,13 +16,10 @@ from portal.core.permissions import Permission
 from portal.signoffs import tally
 from portal.signoffs.answers import participation
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
-from portal.signoffs.dto import RollLine, RoundView, SignoffView
+from portal.signoffs.dto import SignoffView
 from portal.signoffs.forms.answers import SignoffForm
 from portal.signoffs.requests.grants import has_unissued_signature
 from portal.signoffs.requests.stage import Stage
-from portal.signoffs.rounds.queries import get_roll_line
-from portal.signoffs.signed_works.changes import LetterChanges, get_letter_changes
-from portal.signoffs.signed_works.confirmation import find_waiting_signers
 from portal.signoffs.signed_works.list_summary import summarize_list
 from portal.signoffs.signed_works.missing_titles import MissingTitles, find_missing_titles
 from portal.signoffs.views.answers import keep_answer, process_answer, render_signing_page, restore_approval
@@ -106,26 +102,6 @@ def _find_own_missing_titles(campaign_id: str, answer: SignoffView) -> MissingTi
     """Return the titles of the user's company that the letter leaves out, if any."""
     missing = db.fetch(find_missing_titles, answer.round_id, campaign_id, [answer])
     return missing.get(current_actor().member_id or "")
-
-
-@bp.app_template_global("list_missing_titles")
-def _list_missing_titles(view: RoundView) -> list[tuple[RollLine, MissingTitles]]:
-    """Return, for staff, each signatory whose list has changed, and the titles that the letter leaves out."""
-    act = current_actor()
-    answers = db.fetch(tally.current_signoffs, view.id, act.at) if act.is_staff else {}
-    missing = db.fetch(find_missing_titles, view.id, view.campaign_id, answers.values())
-    for member_id in () if view.frozen_at else db.fetch(find_waiting_signers, view, answers.values()):
-        missing[member_id] = replace(missing.get(member_id, MissingTitles([], [], True)), is_waiting=True)
-    return [(db.fetch(get_roll_line, view.id, member_id), titles) for member_id, titles in missing.items()]
-
-
-@bp.app_template_global()
-def letter_changes(round_id: str) -> LetterChanges:
-    """Return, for staff, how the round's letter has changed since the vote closed."""
-    act = current_actor()
-    if not act.is_staff:
-        return LetterChanges()
-    return db.fetch(get_letter_changes, round_id, act.at)
 
 
 @bp.app_template_global("summarize_list")

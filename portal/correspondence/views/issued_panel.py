@@ -1,0 +1,71 @@
+"""The panel on Status for a letter that has its reference number."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+
+from portal import db
+from portal.core.i18n.messages import LazyMessage
+from portal.core.permissions import Permission
+from portal.correspondence.dto import IssueCorrespondence
+from portal.correspondence.views.base import bp
+from portal.correspondence.views.deliveries import get_letter_deliveries
+from portal.correspondence.views.public import preview_press_statement
+from portal.document.document import Document
+from portal.letters import service as letters
+from portal.letters.current_copy import CurrentCopy, find_copy
+from portal.letters.issuance.sealing_status import SealingStatus, get_sealing_status
+from portal.letters.preflight.publication import find_publication_warning
+from portal.letters.press_text import PressText
+from portal.letters.register.addenda import LetterAddenda
+from portal.web.context import current_actor
+
+
+@dataclass(frozen=True)
+class PublicationPreview:
+    """What staff confirm when they publish a letter."""
+
+    press: PressText
+    statement: Document
+    warning: LazyMessage | None
+
+
+@dataclass(frozen=True)
+class IssuedPanel:
+    """What ``correspondence/issued.html`` shows. Until the letter is sealed, that is only ``sealing``."""
+
+    letter: IssueCorrespondence
+    sealing: SealingStatus | None = None
+    embargo: datetime | None = None
+    addenda: LetterAddenda | None = None
+    copy: CurrentCopy | None = None
+    publication: PublicationPreview | None = None
+    """None unless the user can publish the letter now."""
+
+
+@bp.app_template_global()  # For letters/show.html, whose view cannot import this package.
+def load_issued_panel(issue_id: str) -> IssuedPanel:
+    """Return the panel, for staff."""
+    act, letter = current_actor(), get_letter_deliveries(issue_id)
+    issue = letter.issue
+    if issue.state == "reserved":
+        return IssuedPanel(letter, sealing=db.read(get_sealing_status, act, issue_id))
+    if not issue.editions:
+        return IssuedPanel(letter)
+    embargo = db.fetch(letters.get_embargo_end, issue_id)
+    is_publishable = issue.is_in_force and issue.state == "sealed" and not embargo
+    return IssuedPanel(
+        letter,
+        embargo=embargo,
+        addenda=db.read(letters.get_addenda, act, issue_id=issue_id, name="addressee", internal=True),
+        copy=db.read(find_copy, act, issue_id=issue_id),
+        publication=_preview_publication(letter)
+        if is_publishable and act.may(Permission.letter_publish)
+        else None,
+    )
+
+
+def _preview_publication(letter: IssueCorrespondence) -> PublicationPreview:
+    press, statement = preview_press_statement(letter.issue.id, letter.is_delivered)
+    return PublicationPreview(press, statement, db.fetch(find_publication_warning, letter.issue.id))

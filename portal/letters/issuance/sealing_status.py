@@ -1,0 +1,43 @@
+"""Report on a letter that has its reference number and is not sealed yet."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.core.i18n.messages import LazyMessage
+from portal.letters.issuance import cancellation
+from portal.letters.issuance import service as issuance
+from portal.tasks import service as tasks
+from portal.tasks.dto import TaskView
+
+
+@dataclass(frozen=True)
+class SealingStatus:
+    """The progress of sealing at the time ``now``. Only staff get ``error`` and ``record_problem``."""
+
+    task: TaskView | None
+    now: datetime
+    error: str | None
+    record_problem: LazyMessage | None
+
+    @property
+    def awaits_timestamp(self) -> bool:
+        return (self.error or "").startswith(issuance.TIMESTAMP_WAIT_PREFIX)
+
+    @property
+    def grace_minutes(self) -> int:
+        return int(issuance.TIMESTAMP_GRACE.total_seconds() // 60)
+
+
+def get_sealing_status(session: Session, act: Actor, issue_id: str) -> SealingStatus:
+    """Return the status of an issue. The caller checks that the actor may read it."""
+    return SealingStatus(
+        task=tasks.find_task_by_key(session, issuance.get_seal_job_key(issue_id)),
+        now=act.at,
+        error=cancellation.find_sealing_error(session, act, issue_id=issue_id) if act.is_staff else None,
+        record_problem=issuance.check_issue_record(session, issue_id) if act.is_staff else None,
+    )

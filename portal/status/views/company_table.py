@@ -1,0 +1,220 @@
+"""The table of companies on Status: the page of it to show, and the actions that each row offers."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any
+
+from flask import url_for
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.permissions import Permission
+from portal.signoffs.dto import RoundView, SignoffView
+from portal.signoffs.offline.late_timing import is_late
+from portal.signoffs.offline.queries import list_unconfirmed_answers
+from portal.signoffs.preconditions import get_removal_error
+from portal.signoffs.rounds.deferral import get_deferrals
+from portal.signoffs.rounds.frame import list_issuer_ids
+from portal.signoffs.rounds.queries import get_roll
+from portal.signoffs.signed_works.confirmation import awaits_titles
+from portal.status import filters
+from portal.status.company_table import CompanyRow, load_rows
+from portal.status.page import StatusPage
+from portal.status.progress import CampaignStatus
+from portal.web.components.table_view import TableListing, get_table_listing
+from portal.web.hooks import get_hooks
+from portal.web.installation import current_installation
+from portal.web.jinja.environment import build_url
+
+_MAX_ROWS_WITHOUT_SEARCH = 25
+
+
+@dataclass(frozen=True)
+class CompanyTable:
+    """What the ``company_table`` macro renders. ``is_open`` means that its round accepts answers."""
+
+    act: Actor
+    status: CampaignStatus
+    listing: TableListing
+    rows: tuple[CompanyRow, ...]
+    is_open: bool
+    export_url: str
+    withdrawing_ids: Collection[str]
+    """The companies whose recorded withdrawal awaits a colleague."""
+    unconfirmed_ids: Collection[str]
+    """The companies whose recorded answer, to the letter or a supplement, awaits a colleague."""
+    deferrals: Mapping[str, Mapping[str, str | None]]
+    """The result of `get_deferrals` for each supplement's round, by its id."""
+    roll_ids: Collection[str]
+    """The companies that were asked to sign the letter, if a row is from an issued supplement."""
+    has_unchecked_email: bool
+    """Whether a row shows an email as sent while nobody checks for bounces."""
+    can_check_bounces: bool
+    """False with Microsoft Graph, whose mailbox the portal does not read."""
+
+    @property
+    def has_search(self) -> bool:
+        return self.listing.found > _MAX_ROWS_WITHOUT_SEARCH or self.listing.wanted.filtered
+
+    @cached_property
+    def may_send_links(self) -> bool:
+        return self.act.may(Permission.round_remind) and bool(self.status.round or self.status.circulation)
+
+    @cached_property
+    def has_actions(self) -> bool:
+        return self.may_send_links or any(row.signoff or row.contact.at for row in self.rows)
+
+    @cached_property
+    def issuer_ids(self) -> Collection[str]:
+        return list_issuer_ids(self.status.round.frame) if self.status.round else self.status.campaign.issuers
+
+    @cached_property
+    def return_url(self) -> str | None:
+        """Where "Change signer" returns to, or None for its default: an open round's unfiltered page."""
+        url = self.listing.current_url
+        return None if self.is_open and "?" not in url else url
+
+    def is_deferred(self, row: CompanyRow) -> bool:
+        """Return True if the company's signature was left for the next supplement."""
+        view, member_id = row.late_round or self.status.round, row.line.member_id
+        deferrals = self.deferrals.get(view.id, {}) if view else {}
+        # The letter's row falls back to the round that a signature was carried from only if its copy no
+        # longer counts.
+        return member_id in deferrals and not (row.late_round and deferrals[member_id])
+
+    def build_action_urls(self, row: CompanyRow) -> dict[str, str | None]:
+        """Return the URL of each of a row's actions, or None if it does not apply."""
+        urls: dict[str, str | None] = dict.fromkeys(
+            ("receipt", "send", "change", "record", "withdraw", "void")
+        )
+        if row.signoff and self.act.may_read_private(row.signoff.member_id):
+            urls["receipt"] = build_url("signoffs.receipt", signoff_id=row.signoff.id)
+        if self.may_send_links and self.status.letter:
+            letter_id = row.late_round.letter_id if row.late_round else self.status.letter.id
+            ids: dict[str, Any] = {"letter_id": letter_id, "member_id": row.line.member_id}
+            if self.can_send_link(row):
+                urls["send"] = build_url("signoffs.send_link", **ids)
+            has_link = any(signer.has_link for signer in row.contact.signers[:1])
+            if row.line.on_roll or (has_link and not self.status.round):
+                urls["change"] = build_url("signoffs.request_signer", **ids, back=self.return_url)
+            urls["record"] = self._build_record_url(row)
+        if approval := self._find_removable_approval(row):
+            round_id, member_id = approval.round_id, approval.member_id
+            if self.act.may(Permission.answer_record) and member_id not in self.withdrawing_ids:
+                urls["withdraw"] = build_url(
+                    "signoffs.record_withdrawal", round_id=round_id, member_id=member_id
+                )
+            if self.act.may(Permission.approval_void):
+                urls["void"] = build_url("signoffs.void", round_id=round_id, signoff_id=approval.id)
+        return urls
+
+    def _find_removable_approval(self, row: CompanyRow) -> SignoffView | None:
+        """Return the company's signature, even one for an earlier text, until its letter is numbered."""
+        view, answer = row.late_round or self.status.round, row.latest
+        is_signed = view and answer and answer.approves and answer.round_id == view.id
+        return answer if view and is_signed and get_removal_error(view) is None else None
+
+    def _build_record_url(self, row: CompanyRow) -> str | None:
+        member_id = row.line.member_id
+        if not (self.status.round and self.act.may(Permission.answer_record)):
+            return None
+        if member_id not in self.unconfirmed_ids and self.can_record_answer(row):
+            view = row.late_round or self.status.round
+            url = build_url("signoffs.record", round_id=view.id, member_id=member_id)
+            return build_url("signoffs.extend", round_id=view.id, next=url) if view.can_reopen else url
+        if self.can_record_late(row):
+            return build_url("sending.record_late", round_id=self.status.round.id, member_id=member_id)
+        return None
+
+    def is_reminder(self, row: CompanyRow) -> bool:
+        return self.is_open and row.line.owes_answer and not row.contact.obstacle
+
+    def can_send_link(self, row: CompanyRow) -> bool:
+        if row.contact.obstacle:
+            return row.contact.obstacle.needs_link
+        if row.has_left and (row.line.is_missing or not row.line.on_roll):
+            return False
+        return bool(row.contact.signers) and (row.contact.signers[0].has_link or self.is_reminder(row))
+
+    def can_record_answer(self, row: CompanyRow) -> bool:
+        late = row.late_round
+        is_open = (late.state == "open" and not late.is_paused) if late else self.is_open
+        can_reopen = self.status.round is not None and self.status.round.can_reopen
+        is_due = (row.line.is_missing and (is_open or can_reopen)) or (is_open and self.awaits_titles(row))
+        view = late or self.status.round
+        is_locked = row.has_own_answer and view is not None and not view.is_standard
+        return is_due and not (row.has_left or is_locked)
+
+    def awaits_titles(self, row: CompanyRow) -> bool:
+        view = row.late_round or self.status.round
+        return view is not None and self.status.campaign.collects_works and awaits_titles(view, row.signoff)
+
+    def can_record_late(self, row: CompanyRow) -> bool:
+        """Return True if the company was asked to sign the issued letter, and can still join it."""
+        issue, round_, late = self.status.issue, self.status.round, row.late_round
+        if not (issue and issue.is_in_force and not issue.supplements and round_ and is_late(round_)):
+            return False
+        has_signed = row.signoff is not None and row.signoff.approves
+        if has_signed or row.has_left or (late and not late.frozen_at):
+            return False
+        return row.line.member_id in self.roll_ids if late else row.line.on_roll
+
+
+def load_company_table(act: Actor, page: StatusPage) -> CompanyTable:
+    """Return the page of the table that the request's query parameters select."""
+    status = replace(page.status, round=page.round)
+    listing, rows = _load_listing(act, status)
+    late_rounds = {row.late_round.id: row.late_round for row in rows if row.late_round}
+    unconfirmed = list(page.unconfirmed)
+    for view in late_rounds.values():
+        unconfirmed += db.read(list_unconfirmed_answers, act, round_=view)
+    pending = page.signing.approvals.pending_withdrawals if page.signing else ()
+    has_sent_email = any(signer.email_state == "sent" for row in rows for signer in row.contact.signers[:1])
+    has_unchecked_email = has_sent_email and not get_hooks().are_bounces_checked(act)
+    return CompanyTable(
+        act=act,
+        status=status,
+        listing=listing,
+        rows=rows,
+        is_open=bool(status.round and status.round.accepts_answers(act.at)),
+        export_url=_build_export_url(status, listing),
+        withdrawing_ids={entry.member_id for entry in pending},
+        unconfirmed_ids={answer.member_id for answer in unconfirmed},
+        deferrals={
+            view.id: db.fetch(get_deferrals, view.id)
+            for view in (status.round, *late_rounds.values())
+            if view and view.collects_late_signatures
+        },
+        roll_ids=_list_roll_ids(act, status.round, late_rounds.values()),
+        has_unchecked_email=has_unchecked_email,
+        can_check_bounces=has_unchecked_email and not current_installation().current().settings.uses_graph,
+    )
+
+
+def _load_listing(act: Actor, status: CampaignStatus) -> tuple[TableListing, tuple[CompanyRow, ...]]:
+    listing = replace(get_table_listing(filters.build_table_spec(status)), anchor="companies")
+    if status.round:  # The request may be a failed POST, whose URL the table's links cannot use.
+        listing = replace(listing, endpoint="status.show", url_values={"round_id": status.round.id})
+    listing, rows = db.read(load_rows, act, status, listing)
+    # The last activity has no column, but a URL can still sort by it.
+    columns = tuple(column for column in listing.spec.columns if column.name != "last")
+    return replace(listing, spec=replace(listing.spec, columns=columns)), rows
+
+
+def _build_export_url(status: CampaignStatus, listing: TableListing) -> str:
+    arguments: dict[str, Any] = {
+        "letter": status.letter and status.letter.id,
+        "round": status.round and status.round.id,
+        "sort": listing.wanted.sort,
+        **dict(listing.filters),
+    }
+    return url_for("status.export", campaign_id=status.campaign.id, **arguments)
+
+
+def _list_roll_ids(act: Actor, round_: RoundView | None, late_rounds: Iterable[RoundView]) -> set[str]:
+    if round_ and act.may(Permission.answer_record) and any(view.frozen_at for view in late_rounds):
+        return {line.member_id for line in db.fetch(get_roll, round_.id)}
+    return set()
