@@ -1,11 +1,11 @@
 """Load the rows of a letter's table of companies.
 
-`load_all_companies` builds every row. `load_default_page` only works out which ones a page needs.
+`load_all_companies` builds every row. `load_default_slice` only loads those that a page needs.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
@@ -42,12 +42,10 @@ from portal.signoffs.rounds.earlier_signers import find_earlier_answers, find_ob
 from portal.signoffs.rounds.outstanding import list_withdrawn_ids
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.signed_works.confirmation import find_unsigned_lists
-from portal.status import board_queries, filters, progress
-from portal.status.filters import rank_by_attention
+from portal.status import board_queries, progress
+from portal.status.answer_labels import label_answer, rank_by_attention
 from portal.status.last_contact import NO_CONTACT, LastContact, Signer, get_last_contacts
 from portal.status.progress import BoardRow, CampaignBoard, CampaignStatus, MemberProgress
-from portal.web.components.table_view import TableListing
-from portal.web.components.tables import TablePage, get_page_bounds
 from portal.works.dto import SubmissionView
 from portal.works.lists.service import list_waiting_member_ids
 from portal.works.submissions.latest import get_latest_submissions_for, mark_reopened
@@ -109,17 +107,10 @@ def get_table_status(
 
 
 def load_rows(
-    session: Session, act: Actor, status: CampaignStatus, listing: TableListing
-) -> tuple[TableListing, tuple[CompanyRow, ...]]:
-    """Return the rows that *listing* selects, and the listing with its page counts."""
-    spec, query, loaded = listing.spec, listing.wanted, None
-    if query.sort == spec.sort and not (query.filtered or query.descending):
-        loaded = load_default_page(session, act, status, page=query.page, size=spec.size)
-    if loaded is None:
-        board, all_contacts = load_all_companies(session, act, status)
-        loaded = filters.select_board_page(spec, query, board, all_contacts), all_contacts
-    page, contacts = loaded
-    ids, round_ = tuple(line.member_id for line in page.rows), status.round
+    session: Session, status: CampaignStatus, lines: Sequence[BoardRow], contacts: Contacts
+) -> tuple[CompanyRow, ...]:
+    """Return the table's rows for the *lines* on a page. The caller checks access."""
+    ids, round_ = tuple(line.member_id for line in lines), status.round
     late_rounds = _get_late_rounds(session, status)
     latest: dict[str, SignoffView] = {}
     removed_ids: set[str] = set()
@@ -128,7 +119,7 @@ def load_rows(
         latest |= narrow_signatures(session, view, {key: given[key] for key in ids if key in given})
         if view.frozen_at:
             removed_ids |= given.keys() & list_name_removals(session, view.campaign_id, view.letter_id).keys()
-    answers = {line.member_id: latest[line.member_id] for line in page.rows if line.answered_at}
+    answers = {line.member_id: latest[line.member_id] for line in lines if line.answered_at}
     added_at = overview.get_late_additions(session, round_.id) if round_ else {}
     campaign = status.campaign
     submissions = get_latest_submissions_for(session, campaign.id, ids) if campaign.collects_works else {}
@@ -138,16 +129,16 @@ def load_rows(
         unsigned = find_unsigned_lists(session, round_, answers.values(), submissions)
         waiting = list_waiting_member_ids(session, campaign.id) if campaign.collects_works else waiting
     submissions = mark_reopened(session, submissions)
-    outdated = _find_outdated_answers(session, round_, page.rows, latest) if round_ else {}
+    outdated = _find_outdated_answers(session, round_, lines, latest) if round_ else {}
     objectors = find_objectors(session, round_) if round_ and outdated else ()
     former_ids = list_former_ids(session)
-    return listing.with_page(page), tuple(
+    return tuple(
         CompanyRow(
             line,
             contacts[member_id],
             label_outdated_answer(*outdated[member_id], has_objected=member_id in objectors)
             if member_id in outdated
-            else filters.label_answer(line, contacts[member_id]),
+            else label_answer(line, contacts[member_id]),
             answers.get(member_id),
             added_at.get(member_id),
             submissions.get(member_id),
@@ -160,7 +151,7 @@ def load_rows(
             has_waiting_list=member_id in waiting,
             has_removed_name=member_id in removed_ids,
         )
-        for member_id, line in zip(ids, page.rows, strict=True)
+        for member_id, line in zip(ids, lines, strict=True)
     )
 
 
@@ -221,24 +212,32 @@ def load_all_companies(
     return _to_board(status, lines), contacts
 
 
-def load_default_page(
-    session: Session, act: Actor, status: CampaignStatus, *, page: int, size: int
-) -> tuple[TablePage[BoardRow], Contacts] | None:
-    """Return a page of `load_all_companies` in the order of `rank_by_attention`, without loading the rest.
+@dataclass(frozen=True)
+class DefaultOrder:
+    """The members' ids by answer and then by name, and those that may have a problem."""
 
-    Returns None if there are planned or late signers, who can only be merged into the whole table.
-    """
+    ids: Sequence[str]
+    suspects: Collection[str]
+
+
+def find_default_order(session: Session, act: Actor, status: CampaignStatus) -> DefaultOrder | None:
+    """Return the order, or None if there are planned or late signers, who need the whole table."""
     if _list_planned(session, status) or _get_late_rounds(session, status):
         return None
-    ids, suspects = _order_by_answer(session, act, status)
-    page, pages, offset = get_page_bounds(len(ids), page, size)
+    return DefaultOrder(*_order_by_answer(session, act, status))
+
+
+def load_default_slice(
+    session: Session, act: Actor, status: CampaignStatus, order: DefaultOrder, *, offset: int, size: int
+) -> tuple[tuple[BoardRow, ...], Contacts]:
+    """Return part of `load_all_companies` in the order of `rank_by_attention`, without loading the rest."""
+    ids, suspects = list(order.ids), order.suspects
     # Each suspect that turns out to have a problem moves to the top, and other rows down by one place.
     needed_ids = tuple(sorted({*suspects, *ids[max(0, offset - len(suspects)) : offset + size]}))
     board, contacts = load_all_companies(session, act, status, among=needed_ids)
     lines = {line.member_id: line for line in board.lines}
     ids.sort(key=lambda member_id: member_id not in contacts or not contacts[member_id].has_problem)
-    rows = tuple(lines[member_id] for member_id in ids[offset : offset + size])
-    return TablePage(rows, page, pages, len(ids)), contacts
+    return tuple(lines[member_id] for member_id in ids[offset : offset + size]), contacts
 
 
 def _order_by_answer(session: Session, act: Actor, status: CampaignStatus) -> tuple[list[str], set[str]]:

@@ -30,9 +30,9 @@ from portal.signoffs.rounds.deferral import get_deferrals
 from portal.signoffs.rounds.queries import get_round_row
 from portal.signoffs.rounds.signed_names import apply_current_names
 from portal.status import progress
+from portal.status.answer_labels import get_answer
 from portal.status.answers import LastAnswer, list_last_answers
 from portal.status.company_table import list_late_rounds, load_all_companies
-from portal.status.filters import get_answer
 from portal.status.last_contact import LastContact
 from portal.status.listings import apply_listings, map_listings
 from portal.status.progress import BoardRow

@@ -236,8 +236,12 @@ def test_default_pages_equal_the_fully_sorted_table(office_on_each_database):
         spec = filters.build_table_spec(status)
         everything = company_table.load_all_companies(session, act, status)
         rows = filters.select_board_page(spec, parse_table_query(spec, {}), *everything).rows
-        pages = [company_table.load_default_page(session, act, status, page=n, size=2) for n in (1, 2, 3, 4)]
-        assert tuple(row for page, _contacts in pages for row in page.rows) == rows
+        order = company_table.find_default_order(session, act, status)
+        pages = [
+            company_table.load_default_slice(session, act, status, order, offset=n, size=2)
+            for n in (0, 2, 4, 6)
+        ]
+        assert tuple(row for lines, _contacts in pages for row in lines) == rows
         return [row.names["en"][-1] for row in rows], rows
 
     order, rows = db.read(list_names, office.staff)

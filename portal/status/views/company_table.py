@@ -8,6 +8,7 @@ from functools import cached_property
 from typing import Any
 
 from flask import url_for
+from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor
@@ -21,10 +22,18 @@ from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.signed_works.confirmation import awaits_titles
 from portal.status import filters
-from portal.status.company_table import CompanyRow, load_rows
+from portal.status.company_table import (
+    CompanyRow,
+    Contacts,
+    find_default_order,
+    load_all_companies,
+    load_default_slice,
+    load_rows,
+)
 from portal.status.page import StatusPage
-from portal.status.progress import CampaignStatus
+from portal.status.progress import BoardRow, CampaignStatus
 from portal.web.components.table_view import TableListing, get_table_listing
+from portal.web.components.tables import TablePage, get_page_bounds
 from portal.web.hooks import get_hooks
 from portal.web.installation import current_installation
 from portal.web.jinja.environment import build_url
@@ -166,7 +175,7 @@ class CompanyTable:
 def load_company_table(act: Actor, page: StatusPage) -> CompanyTable:
     """Return the page of the table that the request's query parameters select."""
     status = replace(page.status, round=page.round)
-    listing, rows = _load_listing(act, status)
+    listing, rows = db.read(_load_listing, act, status)
     late_rounds = {row.late_round.id: row.late_round for row in rows if row.late_round}
     unconfirmed = list(page.unconfirmed)
     for view in late_rounds.values():
@@ -194,14 +203,31 @@ def load_company_table(act: Actor, page: StatusPage) -> CompanyTable:
     )
 
 
-def _load_listing(act: Actor, status: CampaignStatus) -> tuple[TableListing, tuple[CompanyRow, ...]]:
+def _load_listing(
+    session: Session, act: Actor, status: CampaignStatus
+) -> tuple[TableListing, tuple[CompanyRow, ...]]:
     listing = replace(get_table_listing(filters.build_table_spec(status)), anchor="companies")
     if status.round:  # The request may be a failed POST, whose URL the table's links cannot use.
         listing = replace(listing, endpoint="status.show", url_values={"round_id": status.round.id})
-    listing, rows = db.read(load_rows, act, status, listing)
+    page, contacts = _select_page(session, act, status, listing)
+    rows = load_rows(session, status, page.rows, contacts)
     # The last activity has no column, but a URL can still sort by it.
     columns = tuple(column for column in listing.spec.columns if column.name != "last")
-    return replace(listing, spec=replace(listing.spec, columns=columns)), rows
+    return replace(listing.with_page(page), spec=replace(listing.spec, columns=columns)), rows
+
+
+def _select_page(
+    session: Session, act: Actor, status: CampaignStatus, listing: TableListing
+) -> tuple[TablePage[BoardRow], Contacts]:
+    spec, query = listing.spec, listing.wanted
+    is_default = query.sort == spec.sort and not (query.filtered or query.descending)
+    order = find_default_order(session, act, status) if is_default else None
+    if order is None:
+        board, contacts = load_all_companies(session, act, status)
+        return filters.select_board_page(spec, query, board, contacts), contacts
+    number, pages, offset = get_page_bounds(len(order.ids), query.page, spec.size)
+    lines, contacts = load_default_slice(session, act, status, order, offset=offset, size=spec.size)
+    return TablePage(lines, number, pages, len(order.ids)), contacts
 
 
 def _build_export_url(status: CampaignStatus, listing: TableListing) -> str:
