@@ -73,7 +73,7 @@ def test_failed_email_warning_shows_resend_button_only_to_permitted_staff(site, 
 
 
 def test_staff_see_that_there_is_no_mail_server(site, vote, monkeypatch):
-    monkeypatch.setitem(site.app.jinja_env.globals, "lacks_mail_server", lambda: True)
+    monkeypatch.setattr(views, "lacks_mail_server", lambda: True)
     assert all("will be sent once a server is set up" in page for page in read_staff_pages(site))
 
 
