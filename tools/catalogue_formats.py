@@ -75,7 +75,7 @@ def check_format(catalogue: Path, kind: str) -> FormatResult:
         actual, expected = read_works_file(data), read_works_file(_write_csv(saved).encode())
         if actual.problems or list(actual.rows) != list(expected.rows):
             result.failures.append(f"{path.name}: the works differ")
-        if actual.report.notices != expected.report.notices:
+        if actual.report.doubts != expected.report.doubts:
             result.failures.append(f"{path.name}: {[notice.code for notice in actual.report.notices]}")
         result.lists += 1
         result.rows += len(actual.rows)

@@ -34,6 +34,7 @@ from portal.rehearsal.import_notices import describe_import, describe_letter, pr
 from portal.sending.drafts import build_default_title
 from portal.signoffs.quorum.rules import bind_members, parse_rule, parse_rule_file
 from portal.table_imports.spreadsheets.table import ReadError
+from portal.table_imports.tables.choices import ImportChoices
 from portal.table_imports.tables.report import ImportReport
 from portal.works.fields.columns import TITLE_FIELDS, WorkField
 from portal.works.formats import spreadsheet
@@ -45,6 +46,8 @@ if TYPE_CHECKING:
 EXAMPLE: Final = Path(__file__).resolve().parent / "example"
 SUFFIXES: Final = (".csv", ".xlsx", ".ods", ".tsv", ".xls", ".txt")
 MAX_OPTIONS_BYTES: Final = 10_000
+_USES_JAPANESE: Final = True
+"""A rehearsal belongs to the example association, which is Japanese."""
 _INVALID_INPUT: Final = msg("The input is invalid. The rehearsal was not run.")
 
 
@@ -226,7 +229,7 @@ def _read_letter(path: Path) -> ImportedLetter:
 
     data = _read_bytes(path)
     try:
-        imported = import_file(data, path.name)
+        imported = import_file(data, path.name, uses_japanese=_USES_JAPANESE)
         if imported.pdf:
             subject = " ".join(normalize("NFC", path.stem).replace("_", " ")[:MAX_SUBJECT].split())
             imported = replace(set_subject(imported, subject), confirm_changes=True)
@@ -310,7 +313,7 @@ def _read_published_list(path: Path, works_folder: Path | None) -> tuple[Path, b
 
 def _read_members(path: Path, *, needs_codes: bool) -> ParsedMembersFile:
     """Read the members table. Unless *needs_codes* is true, a member without a code is given one."""
-    result = read_members_csv(_read_bytes(path))
+    result = read_members_csv(_read_bytes(path), ImportChoices(uses_japanese=_USES_JAPANESE))
     problems = [FieldError(f"{path}, {problem.where}", problem.sentence) for problem in result.problems]
     for row, line in zip(result.rows, result.lines, strict=True):
         if needs_codes and not row.slug:
@@ -370,7 +373,7 @@ def _read_works_lists(folder: Path, codes: list[str]) -> tuple[dict[str, ParsedL
     for code, path in lists.items():
         data = _read_bytes(path)
         try:
-            result = spreadsheet.read_works_file(data)
+            result = spreadsheet.read_works_file(data, uses_japanese=_USES_JAPANESE)
         except ReadError as error:
             where = f"{path}, line {error.line}, column {error.column}" if error.line else str(path)
             problems.append(FieldError(where, error.sentence))

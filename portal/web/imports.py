@@ -14,7 +14,7 @@ from typing import Final
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.table_imports.spreadsheets.encodings import ENCODING_LABELS
+from portal.lib.encodings import ENCODING_LABELS
 from portal.table_imports.spreadsheets.table import ReadOptions
 from portal.table_imports.spreadsheets.workbook_reader import SHEET_SEPARATOR
 from portal.table_imports.tables.choices import ImportChoices, Question
@@ -22,6 +22,7 @@ from portal.table_imports.tables.column_question import MISSING_COLUMN, pop_answ
 from portal.table_imports.tables.report import ImportReport, SkippedRow
 from portal.table_imports.tables.schema import TableSchema
 from portal.table_imports.tables.serialization import choices_from_json, choices_to_json
+from portal.web.responses import flash_message
 
 STATE_FIELD: Final = "import-state"
 UPDATE_FIELD: Final = "update-preview"
@@ -204,6 +205,12 @@ def read_previous_choices(
 ) -> ImportChoices:
     """Return the choices with which the submitted preview was shown, to show it again after an error."""
     return read_import_choices({STATE_FIELD: form.get(STATE_FIELD, "")}, schema, saved_columns)
+
+
+def flash_encoding(report: ImportReport) -> None:
+    """Show a guessed encoding on the next page, for a table that was imported without a preview."""
+    if report.encoding_notice:
+        flash_message(report.encoding_notice.message)
 
 
 def get_chosen_columns(report: ImportReport, choices: ImportChoices) -> dict[str, str | None]:

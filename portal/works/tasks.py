@@ -19,6 +19,7 @@ from portal.core.errors import PortalError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
+from portal.members.registry.service import association_uses_japanese
 from portal.table_imports.spreadsheets.table import ReadError
 from portal.tasks import service as tasks
 from portal.tasks.dto import NextLink, ProgressUnit, TaskFile, TaskStep
@@ -136,7 +137,9 @@ def _read_and_stage(
 
     progress.step(0)
     try:
-        result = spreadsheet.read_works_file(data, report_progress, options)
+        result = spreadsheet.read_works_file(
+            data, report_progress, options, uses_japanese=db.fetch(association_uses_japanese)
+        )
     except ReadError as error:
         raise _add_line_number(error) from error
     progress.step(2)

@@ -104,6 +104,14 @@ def test_too_many_signers_are_rejected_without_advice_to_split_the_list(site, of
     assert "Split it" not in page
 
 
+def test_signers_in_shift_jis_need_no_preview_and_review_names_the_encoding(site, office):
+    client = site.client(office.staff)
+    table = '会社名,氏名,メール\n"Acme, Inc.",佐藤 花子,legal@acme.example\n'.encode("cp932")
+    page = client.get(f"/drafts/{office.letter.id}/signers").text
+    response = submit_signers(client, page, 303, rows="", file=(io.BytesIO(table), "signers.csv"))
+    assert "assumed to be Shift_JIS" in client.get(response.location).text
+
+
 def test_uploaded_and_picked_signers_survive_validation_errors(site, office):
     path, acme = f"/drafts/{office.letter.id}/signers", office.members["Acme, Inc."]
     assert "at least one signer" in site.post(office.staff, path, 422).text

@@ -23,6 +23,7 @@ from portal.drafting.imports.service import (
     set_subject,
 )
 from portal.lib.pdf.uploads.service import CleanedPdf
+from portal.members.registry.service import association_uses_japanese
 from portal.notifications.mailer import refresh_mailer
 
 ChosenParts = Annotated[
@@ -98,7 +99,12 @@ def import_letter(act: Actor, body: LetterSource) -> reader.ImportedLetter | Non
         reader.import_text(body.markdown or "", body.language, markdown=True, parts=parts, letterhead=own)
         if body.file is None
         else reader.import_file(
-            body.file.read(), body.file.safe_name, body.language, parts=parts, letterhead=own
+            body.file.read(),
+            body.file.safe_name,
+            body.language,
+            parts=parts,
+            letterhead=own,
+            uses_japanese=db.fetch(association_uses_japanese),
         ),
         parts,
     )

@@ -30,6 +30,7 @@ from portal.drafting.imports.service import drop_removal_notice, load_letterhead
 from portal.lib.pdf.uploads.service import MAX_PDF_BYTES
 from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.lib.storage.store import FileStore
+from portal.members.registry.service import association_uses_japanese
 from portal.web.context import current_actor
 from portal.web.forms import FORM_ID_FIELD, SEAT_FIELD, Form
 from portal.web.installation import current_temp_files
@@ -148,7 +149,12 @@ class ImportForm(Form):
         """Import the file, with *parts* instead of the guessed ones. Raises `ValidationError`."""
         if upload is None:
             raise make_file_error(msg("Choose a file."))
-        return import_file(*upload, parts=parts, letterhead=self._load_letterhead())
+        return import_file(
+            *upload,
+            parts=parts,
+            letterhead=self._load_letterhead(),
+            uses_japanese=db.fetch(association_uses_japanese),
+        )
 
     def _load_letterhead(self) -> Letterhead:
         return db.read(load_letterhead, current_actor())

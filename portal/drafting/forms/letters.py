@@ -45,6 +45,7 @@ from portal.drafting.imports.service import drop_removal_notice, list_losses, se
 from portal.drafting.imports.staged_pdf import discard_staged_pdf, find_cleaned_pdf, stage_cleaned_pdf
 from portal.drafting.imports.translations import add_translation
 from portal.drafting.prosemirror import EditorMode
+from portal.members.registry.service import association_uses_japanese
 from portal.web.context import current_language
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_date_style, get_localized_language_name
@@ -280,7 +281,12 @@ class NewLetterForm(LetterFileForm):
             )
             raise ValidationError([FieldError("translation_file", message)])
         try:
-            translation = import_file(*upload, letterhead=self._load_letterhead(), suggests_pdf=False)
+            translation = import_file(
+                *upload,
+                letterhead=self._load_letterhead(),
+                suggests_pdf=False,
+                uses_japanese=db.fetch(association_uses_japanese),
+            )
         except ValidationError as error:
             raise ValidationError(
                 [FieldError("translation_file", p.sentence) for p in error.problems]

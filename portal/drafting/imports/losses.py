@@ -26,6 +26,7 @@ _ORDINAL: Final = re.compile(r"\s*(?:st|nd|rd|th|er|re|e|ème|o|a|[®™,])?\s*"
 class Loss(StrEnum):
     """A kind of content that is left out or changed. The values are the API's notice codes."""
 
+    encoding = auto()
     missing_text = auto()
     added_text = auto()
     unmarked_deletions = auto()
@@ -63,6 +64,10 @@ class Loss(StrEnum):
 
 
 LOSS_MESSAGES: Final[Mapping[Loss, LazyMessage]] = {
+    Loss.encoding: msg(
+        "If any characters look wrong, save the file as UTF-8 and import it again. "
+        "Its encoding was assumed to be:"
+    ),
     Loss.missing_text: msg(
         "The text in double brackets is in the original but not in the draft. Check these passages."
     ),

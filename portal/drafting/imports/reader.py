@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import groupby, pairwise
@@ -49,6 +48,7 @@ from portal.drafting.imports.parts import Assignment, Part
 from portal.drafting.imports.replaced_losses import drop_replaced_losses, list_stationery
 from portal.drafting.imports.source_text import scan_docx, scan_text
 from portal.drafting.imports.spacing import join_recipient_lines
+from portal.lib.encodings import detect_encoding, get_encoding_label, is_unicode
 from portal.lib.pdf.uploads.service import CleanedPdf, UnusablePdfError, clean_pdf
 
 FILE_SUFFIXES: Final = (".docx", ".md", ".markdown", ".txt", ".pdf")
@@ -111,9 +111,11 @@ def import_file(
     parts: Sequence[Part] | None = None,
     letterhead: Letterhead = NO_LETTERHEAD,
     suggests_pdf: bool = True,
+    uses_japanese: bool = False,
 ) -> ImportedLetter:
     """Import a .docx, .md, .txt or .pdf file. The language is detected unless it is given.
 
+    *uses_japanese* is the association's, and decides which encodings are detected in a text file.
     Cleaning a PDF can take seconds, so call this outside a write transaction.
     Raises `ValidationError` if the file is damaged, encrypted, too large, empty or of another type.
     """
@@ -145,9 +147,8 @@ def import_file(
             if suggests_pdf
             else msg("Choose a Word (.docx), Markdown (.md) or text (.txt) file.")
         )
-    return import_text(
-        _decode(data), language, markdown=suffix in {".md", ".markdown"}, parts=parts, letterhead=letterhead
-    )
+    body = _read_text_file(data, markdown=suffix in {".md", ".markdown"}, uses_japanese=uses_japanese)
+    return build_letter(body, language, parts=parts, letterhead=letterhead)
 
 
 def import_cleaned_pdf(cleaned: CleanedPdf, name: str, language: str | None = None) -> ImportedLetter:
@@ -179,28 +180,20 @@ def read_text(text: str, *, markdown: bool = False) -> Body:
     return replace(body, source=scan_text(lines, markdown=markdown))
 
 
-def _decode(data: bytes) -> str:
-    """Decode UTF-8, UTF-16 with a byte order mark, or what Windows saves in Japan and in the West."""
-    encodings = (
-        ["utf-16"]
-        if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-        else ["utf-8-sig", "cp932", "cp1252"]
-    )
-    for encoding in encodings:
-        try:
-            text = data.decode(encoding)
-        except UnicodeDecodeError:
-            continue
-        is_plausible = {"cp932": detect_language(text) == "ja", "cp1252": _is_mostly_ascii(text)}
-        if "\0" not in text and is_plausible.get(encoding, True):
-            return text
-    raise make_file_error(
-        msg("The file could not be read. Save it as UTF-8 text or a Word document (.docx).")
-    )
-
-
-def _is_mostly_ascii(text: str) -> bool:
-    return 4 * sum(not char.isascii() for char in text) < len(text)
+def _read_text_file(data: bytes, *, markdown: bool, uses_japanese: bool) -> Body:
+    """Read a text file, and report a guessed encoding. Raises `ValidationError`."""
+    unreadable = msg("The file could not be read. Save it as UTF-8 text or a Word document (.docx).")
+    encoding = detect_encoding(data, uses_japanese=uses_japanese)
+    try:
+        text = data.decode(encoding).removeprefix("\ufeff")
+    except UnicodeDecodeError as error:
+        raise make_file_error(unreadable) from error
+    if "\0" in text:
+        raise make_file_error(unreadable)
+    body = read_text(text, markdown=markdown)
+    if not is_unicode(encoding):
+        body.record_loss(Loss.encoding, get_encoding_label(encoding))
+    return body
 
 
 def build_letter(

@@ -16,6 +16,7 @@ from portal.core.digest import digest_of
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.members.registry.saved_columns import get_saved_columns, save_columns
+from portal.members.registry.service import association_uses_japanese
 from portal.table_imports.spreadsheets.table import ReadError
 from portal.table_imports.tables.choices import ImportChoices
 from portal.table_imports.tables.report import ImportReport
@@ -99,11 +100,12 @@ def read_submitted_list(
         is_separate = is_separate and file is not None
     form = request.form if was_previewed else {}
     saved = db.fetch(get_saved_columns, schema.name)
-    previous = read_previous_choices(form, schema, saved)
+    uses_japanese = db.fetch(association_uses_japanese)
+    previous = replace(read_previous_choices(form, schema, saved), uses_japanese=uses_japanese)
     source = text if file is None else file
     problems: tuple[FieldError, ...] = ()
     try:
-        choices = read_import_choices(form, schema, saved)
+        choices = replace(read_import_choices(form, schema, saved), uses_japanese=uses_japanese)
         if previewed and file is None and not was_previewed:
             # The text was edited. Rows and columns may have moved, but answers about unknown words apply.
             choices = replace(choices, answers=read_previous_choices(request.form, schema).answers)

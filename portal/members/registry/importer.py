@@ -126,9 +126,10 @@ class Comparison:
         self.signers = get_company_signers(session, None)
         self.index = NameIndex(self.members)
         self.codes = CodeChooser(self.members, self.index, guess_row_numbers=guess_row_numbers)
-        self.parsed = spreadsheet.read_members_csv(
-            data, replace(choices, saved_columns=saved), codes=self.codes
+        choices = replace(
+            choices, saved_columns=saved, uses_japanese=registry.association_uses_japanese(session)
         )
+        self.parsed = spreadsheet.read_members_csv(data, choices, codes=self.codes)
         self._name_counts = Counter(
             key for row in self.parsed.rows for key in set(map(get_legal_key, row.names.values())) if key
         )

@@ -54,6 +54,12 @@ def find_association(session: Session, _act: Actor | None) -> AssociationView | 
     )
 
 
+def association_uses_japanese(session: Session) -> bool:
+    """Return `AssociationView.uses_japanese`, or False before setup."""
+    view = find_association(session, None)
+    return view is not None and view.uses_japanese
+
+
 def get_default_country(session: Session) -> str:
     """Return the country of a new member: the association's, else the one that ends its address.
 

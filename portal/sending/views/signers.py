@@ -40,7 +40,7 @@ from portal.signoffs.sign_on.links import find_obstacle
 from portal.table_imports.tables.schema import TableField
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.imports import ImportPreview
+from portal.web.imports import ImportPreview, flash_encoding
 
 MAX_EDITABLE_MEMBERS: Final = 200
 """In a larger registry the picker has no input fields, because a form has a limited number of parts."""
@@ -112,6 +112,8 @@ def signers(letter_id: str) -> ResponseReturnValue:
         except ValidationError as error:
             problems = error.problems
         else:
+            if (submitted := entries.submitted) and not submitted.was_previewed:
+                flash_encoding(submitted.parsed.report)
             return redirect(
                 url_for("sending.review", letter_id=saved_id, sign_on=request.form.get("sign_on")), 303
             )

@@ -16,7 +16,7 @@ from portal.campaigns.works_setting import require_collects_works
 from portal.core.errors import NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.members.registry.service import load_member
+from portal.members.registry.service import association_uses_japanese, load_member
 from portal.signoffs.answers.participation import get_own_stage
 from portal.signoffs.forms.answers import SignoffForm
 from portal.signoffs.signed_works import confirmation, earlier_lists, listing_limits
@@ -173,4 +173,8 @@ def _read_file(form: Form, digest: str) -> spreadsheet.ReadResult:
     choices = imports.read_import_choices({}, WORKS_SCHEMA, state=request.form.get(imports.STATE_FIELD, ""))
     with form.catch_errors(ValidationError, inline=False):
         choices = imports.read_import_choices(request.form, WORKS_SCHEMA)
-    return spreadsheet.read_works_file(data, wanted=spreadsheet.WorksImportOptions.from_choices(choices))
+    return spreadsheet.read_works_file(
+        data,
+        wanted=spreadsheet.WorksImportOptions.from_choices(choices),
+        uses_japanese=db.fetch(association_uses_japanese),
+    )

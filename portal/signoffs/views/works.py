@@ -27,7 +27,7 @@ from portal.signoffs.views.base import bp
 from portal.table_imports.spreadsheets.table import MAX_BYTES, ReadError
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.imports import has_changed_settings
+from portal.web.imports import flash_encoding, has_changed_settings
 from portal.web.parameters import get_upload_name
 from portal.web.responses import flash_and_redirect
 from portal.works.dto import ListView, SubmissionView
@@ -168,10 +168,11 @@ def _import_if_certain(campaign_id: str) -> bool:
     preview = db.read(get_upload_preview, act, **scope)
     report = preview.report
     is_complete = 0 < report.imported == report.total - 1 and all(report.fields)  # One row is the header.
-    has_doubts = report.guessed or report.notices or report.questions or report.warnings or preview.repeated
+    has_doubts = report.guessed or report.doubts or report.questions or report.warnings or preview.repeated
     if report.failed or has_doubts or not is_complete or db.read(get_works_list, act, **scope).version:
         return False
     db.run(confirm_upload, act, **scope, shown=preview.upload.id)
+    flash_encoding(report)
     return True
 
 

@@ -10,7 +10,9 @@ from portal.table_imports.spreadsheets.table import MAX_BYTES, ReadError, ReadOp
 from portal.table_imports.spreadsheets.workbook_reader import read_sheets
 
 
-def open_table(data: bytes, how: ReadOptions | None = None, *, max_rows: int) -> Table:
+def open_table(
+    data: bytes, how: ReadOptions | None = None, *, max_rows: int, uses_japanese: bool = False
+) -> Table:
     """Read the table in a file. It may have *max_rows* rows, plus a few for headers.
 
     Raises `ReadError` if the file is unreadable or does not match the options *how*.
@@ -27,7 +29,7 @@ def open_table(data: bytes, how: ReadOptions | None = None, *, max_rows: int) ->
                 line=table.grid.lines[max_rows],
             )
         return table
-    return read_csv(data, how, max_rows=max_rows)
+    return read_csv(data, how, max_rows=max_rows, uses_japanese=uses_japanese)
 
 
 def is_workbook(data: bytes) -> bool:

@@ -17,8 +17,9 @@ class ImportChoices:
     keys, and ``saved_columns`` maps normalized headings to the keys chosen for earlier files; None ignores
     the column. ``answers`` maps `Question.key` to the value of the chosen option.
 
-    ``is_interactive`` means that a page will show the questions, so a guess can wait for its answer. It
-    describes the caller rather than a choice, and is neither compared nor serialized.
+    ``is_interactive`` means that a page will show the questions, so a guess can wait for its answer.
+    ``uses_japanese`` is the association's, and decides which encodings are detected. Both describe the caller
+    rather than a choice, and are neither compared nor serialized.
     """
 
     file: ReadOptions = field(default_factory=ReadOptions)
@@ -27,6 +28,7 @@ class ImportChoices:
     saved_columns: Mapping[str, str | None] = field(default_factory=dict)
     answers: Mapping[str, str] = field(default_factory=dict)
     is_interactive: bool = field(default=False, compare=False)
+    uses_japanese: bool = field(default=False, compare=False)
 
 
 @dataclass(frozen=True)

@@ -125,14 +125,14 @@ def open_source(source: bytes | str, schema: TableSchema, choices: ImportChoices
                 most=schema.max_bytes >> 20,
             )
         )
-    table = _open(source, choices.file, schema.max_rows)
+    table = _open(source, choices.file, schema, choices)
     tops = [row for sheet in table.summaries for row in sheet.top]
     saved = {**choices.saved_columns, **find_saved_columns(choices.saved_columns, tops)}
     matcher = (schema.matcher or HeadingMatcher)(schema, saved)
     if not choices.file.sheet and (sheet := choose_sheet(matcher, table)) != table.how.sheet:
-        return _open(source, replace(choices.file, sheet=sheet), schema.max_rows)
+        return _open(source, replace(choices.file, sheet=sheet), schema, choices)
     if not choices.file.separator and (separator := _find_better_separator(matcher, table)):
-        return _open(source, replace(choices.file, separator=separator), schema.max_rows)
+        return _open(source, replace(choices.file, separator=separator), schema, choices)
     return table
 
 
@@ -200,10 +200,10 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
     )
 
 
-def _open(source: bytes | str, options: ReadOptions, max_rows: int) -> Table:
+def _open(source: bytes | str, options: ReadOptions, schema: TableSchema, choices: ImportChoices) -> Table:
     if isinstance(source, str):
-        return open_text(source, options, max_rows=max_rows)
-    return open_table(source, options, max_rows=max_rows)
+        return open_text(source, options, max_rows=schema.max_rows)
+    return open_table(source, options, max_rows=schema.max_rows, uses_japanese=choices.uses_japanese)
 
 
 def _find_better_separator(matcher: HeadingMatcher, table: Table) -> str:

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.table_imports.spreadsheets.encodings import ENCODING_NOTICE
 from portal.table_imports.spreadsheets.notices import Notice
 from portal.table_imports.spreadsheets.table import ReadOptions
 from portal.table_imports.tables.choices import Question
@@ -62,6 +63,16 @@ class ImportReport:
     def header_cells(self) -> tuple[str, ...]:
         """The header row as it is in the file, without the upper half that ``headings`` may include."""
         return self.top[self.header_row] if 0 <= self.header_row < len(self.top) else ()
+
+    @property
+    def encoding_notice(self) -> Notice | None:
+        """The notice that names a guessed encoding. It is always shown, but needs no preview of its own."""
+        return next((notice for notice in self.notices if notice.code == ENCODING_NOTICE), None)
+
+    @property
+    def doubts(self) -> tuple[Notice, ...]:
+        """The other notices, which the user must check before the import."""
+        return tuple(notice for notice in self.notices if notice.code != ENCODING_NOTICE)
 
     @property
     def reported_skips(self) -> tuple[SkippedRow, ...]:

@@ -15,7 +15,7 @@ import unicodedata
 import zipfile
 import zlib
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import compress
 from statistics import median_low
 from typing import Any, Final
@@ -194,14 +194,18 @@ def _count_sheet_rows(archive: zipfile.ZipFile, name: str, max_size: int) -> int
 
 @pause_gc()
 def read_works_file(
-    data: bytes, told: RowProgressCallback = ignore_progress, wanted: WorksImportOptions | None = None
+    data: bytes,
+    told: RowProgressCallback = ignore_progress,
+    wanted: WorksImportOptions | None = None,
+    *,
+    uses_japanese: bool = False,
 ) -> ReadResult:
     """Read a works list of at most 64 MB, in any format that `table_imports.spreadsheets` opens.
 
     *told* receives the progress in rows. Raise `ReadError` if the file cannot be read at all.
     """
     wanted = wanted or WorksImportOptions()
-    choices = wanted.as_choices()
+    choices = replace(wanted.as_choices(), uses_japanese=uses_japanese)
     source = open_source(data, WORKS_SCHEMA, choices)
     choices = select_saved_columns(source, WORKS_SCHEMA, choices)
     table = map_works_table(source, choices)

@@ -17,6 +17,7 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.members.registry.service import association_uses_japanese
 from portal.table_imports.spreadsheets.table import MAX_BYTES, ReadError
 from portal.table_imports.tables.saved_choices import build_saved_key
 from portal.web.access import route
@@ -104,7 +105,11 @@ def start_import(
             )
         )
     saved_columns = db.read(uploads.get_column_choices, act, member_id=scope["member_id"])
-    result = spreadsheet.read_works_file(data, wanted=replace(options, remembered=saved_columns))
+    result = spreadsheet.read_works_file(
+        data,
+        wanted=replace(options, remembered=saved_columns),
+        uses_japanese=db.fetch(association_uses_japanese),
+    )
     # Compare before the transaction, so as not to block other writers.
     compared = db.read(uploads.compare_upload, act, **scope, result=result)
     db.run(
@@ -217,7 +222,11 @@ def _reread_upload(
     saved_columns = dict(db.read(uploads.get_column_choices, act, member_id=scope["member_id"]))
     saved_columns |= {build_saved_key(name, header): column for name, column in column_choices.items()}
     try:
-        result = spreadsheet.read_works_file(data, wanted=replace(options, remembered=saved_columns))
+        result = spreadsheet.read_works_file(
+            data,
+            wanted=replace(options, remembered=saved_columns),
+            uses_japanese=db.fetch(association_uses_japanese),
+        )
     except ReadError as error:
         return _render_preview(act, campaign_id, (FieldError("", error.sentence),))
     compared = db.read(uploads.compare_upload, act, **scope, result=result)

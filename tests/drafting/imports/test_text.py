@@ -1,11 +1,14 @@
 """Markdown, plain text and pasted HTML become a letter, and every loss is reported."""
 
+from dataclasses import replace
+
 import pytest
 
 from portal.core.errors import ValidationError
 from portal.drafting.imports.conventions import is_closing, is_salutation
 from portal.drafting.imports.html import read_html
 from portal.drafting.imports.languages import detect_language
+from portal.drafting.imports.losses import Loss
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.reader import build_letter, import_file, import_text
 from tests.drafting.letters import ENGLISH, GERMAN, JAPANESE, to_source
@@ -128,12 +131,20 @@ def test_too_deeply_nested_html_is_rejected():
 
 
 @pytest.mark.parametrize(
-    ("text", "encoding"), [(JAPANESE, "cp932"), (GERMAN, "cp1252"), (GERMAN, "utf-16"), (JAPANESE, "utf-8-sig")], ids=lambda value: value[:9]
-)  # fmt: skip
-def test_text_file_in_windows_encoding_is_imported(text, encoding):
-    assert import_file(text.replace("\n", "\r\n").encode(encoding), "letter.md") == import_text(
-        text, markdown=True
-    )
+    ("text", "encoding", "shown"),
+    [
+        (JAPANESE, "cp932", ["Shift_JIS (Windows)"]),
+        (JAPANESE, "euc_jp", ["EUC-JP"]),
+        (GERMAN, "cp1252", ["Windows-1252"]),
+        (GERMAN, "utf-16", []),
+        (JAPANESE, "utf-8-sig", []),
+    ],
+    ids=lambda value: str(value)[:9],
+)
+def test_text_file_is_imported_and_guessed_encoding_is_shown(text, encoding, shown):
+    imported = import_file(text.replace("\n", "\r\n").encode(encoding), "letter.md")
+    assert replace(imported, notices=()) == replace(import_text(text, markdown=True), notices=())
+    assert [name for one in imported.notices if one.loss is Loss.encoding for name in one.examples] == shown
 
 
 @pytest.mark.parametrize(
@@ -146,7 +157,8 @@ def test_text_file_in_windows_encoding_is_imported(text, encoding):
         (b"word " * 50_000, "a.txt", "120,000 characters or fewer"),
         (b"%PDF-1.7", "a.docx", "damaged or is not a PDF"),
         (b"a,b", "a.csv", "Choose a PDF, Word"),
-        ("안녕하세요 장관님".encode("euc-kr"), "a.txt", "Save it as UTF-8"),
+        (b"\x80\x01\x02\xff", "a.txt", "Save it as UTF-8"),
+        (b"Dear\0Minister", "a.txt", "Save it as UTF-8"),
     ],
     ids=lambda value: str(value)[:16],
 )

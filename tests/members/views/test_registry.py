@@ -226,6 +226,7 @@ def test_member_import_column_mapping_can_be_changed_and_is_saved(staff):
 
     page = send(422)
     assert "No column of member names" in page
+    assert "encoding was assumed to be" in page
     assert 'name="encoding"' in send(422, page, encoding="utf-8")
     assert "for one column only" in send(422, page, **{"column-0": "name_en", "column-1": "name_en"})
     page = send(422, page, encoding="cp1252")

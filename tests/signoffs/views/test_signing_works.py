@@ -154,6 +154,14 @@ def test_pasted_table_is_added_to_a_signed_list(round_id, link, signed_titles):
     assert sorted(signed_titles()) == ["Moon", "Snu", "Star"]
 
 
+def test_file_in_shift_jis_needs_no_preview_and_its_encoding_is_shown(link):
+    file = (io.BytesIO("題名\n風の坂道".encode("cp932")), "works.csv")
+    page = link.press("Upload your works list", **ANSWER)
+    page = page.press("Continue", email_code=read_secrets("signoffs/code")[-1]["code"], file=file)
+    assert "assumed to be Shift_JIS" in page.text
+    assert "Import settings" not in page.text
+
+
 def test_file_replaces_a_pasted_table(link, signed_titles):
     preview(link, works_titles=TABLE, **ANSWER).press(SIGN_UPLOAD)
     assert signed_titles() == ["Sun", "Moon"]

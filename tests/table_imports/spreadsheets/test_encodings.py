@@ -1,8 +1,9 @@
-"""Encoding detection: a file is read correctly, or with a notice, or is rejected with the damaged line."""
+"""Encoding detection: a file is Unicode, or its encoding is shown, or it is rejected with a line."""
 
 import pytest
 
-from portal.table_imports.spreadsheets.encodings import ENCODING_LABELS, decode_text
+from portal.lib.encodings import ENCODING_LABELS
+from portal.table_imports.spreadsheets.encodings import decode_text
 from portal.table_imports.spreadsheets.reader import open_table
 from portal.table_imports.spreadsheets.table import ReadError, ReadOptions
 
@@ -15,84 +16,66 @@ def get_codes(result):
     return [notice.code for notice in result.notices]
 
 
-@pytest.mark.parametrize(
-    ("encoding", "titles"),
-    [
-        ("cp1252", ["Nobody’s Orchard"]),
-        ("cp1252", ["Orchard—The Return", "Kite†Moss"]),
-        ("cp1252", ["Société Générale d’Images", "Théâtre Noël"]),
-        ("cp1252", ["Müller & Söhne", "Große Straße"]),
-        ("cp1252", ["Canción de otoño", "¿Quién llama?"]),
-        ("cp1252", ["“Quiet” – A Study", "Acme™ Tales", "© Acme"]),
-        ("mac_roman", ["Société Générale d’Images", "Théâtre Noël"]),
-        ("mac_roman", ["Müller & Söhne", "Große Straße"]),
-        ("cp932", ["風の坂道"]),
-        ("cp932", ["髙橋㈱の記録①"]),
-        ("cp932", ["ｶｾﾞﾉｻｶﾐﾁ", "ｼｮｳﾈﾝｼﾞﾀﾞｲ", "ｺﾞｰﾙﾃﾞﾝﾀｲﾑ"]),
-        ("euc_jp", ["風の坂道"]),
-        ("euc_jp", ["八つの鍵", "東京物語"]),  # 八 is also valid UTF-8.
-        ("cp949", ["바람의 언덕", "마지막 여름"]),
-        ("gb18030", ["风中的山路", "最后一个夏天"]),
-        ("cp950", ["風中的山路", "最後一個夏天"]),
-        ("iso2022_jp_ext", ["風の坂道", "ｶｾﾞ"]),
-        ("utf-32", ["風の坂道"]),
-        ("utf-16-le", ["一番星\u3000一丁目の長い長い夏休みと一人の少年の物語"] * 9),
-        ("utf-16-be", ["一番星\u3000一丁目の長い長い夏休みと一人の少年の物語"] * 9),
-    ],
-)
-def test_common_encoding_is_detected_without_notice(encoding, titles):
-    decoded = decode_text(as_list(*titles).encode(encoding))
-    assert (decoded.text, decoded.notices) == (as_list(*titles), ())
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32"])
+@pytest.mark.parametrize("title", ["Plain", "風の坂道", "上の上上"])
+def test_unicode_is_read_without_notice(encoding, title):
+    decoded = decode_text(as_list(title).encode(encoding))
+    assert (decoded.text, decoded.notices) == (as_list(title), ())
+    assert decode_text(as_list(title).encode(encoding), decoded.encoding).text == decoded.text
 
 
 @pytest.mark.parametrize(
-    ("encoding", "titles"),
+    ("uses_japanese", "encoding", "titles"),
     [
-        ("cp1250", ["Łódź nocą", "Książę i żebrak"]),
-        ("cp1251", ["Последнее лето", "Дорога на север"]),
-        ("cp1254", ["Kış Güneşi", "Dağların Şarkısı"]),
-        ("cp850", ["Müller & Söhne", "Société Générale", "Große Straße"]),
-        ("euc_jis_2004", ["風の坂道①", "さいごの夏"]),
-        ("cp949", ["さいごの夏", "ガラスのうさぎ"]),
-        ("gb18030", ["ゴールのむこう", "風の坂道", "時間の図書館"]),
+        (True, "cp932", ["火花"]),
+        (True, "cp932", ["髙橋㈱の記録①"]),
+        (True, "cp932", ["Kite×Moss"]),
+        (True, "euc_jp", ["駅前"]),
+        (True, "iso2022_jp", ["風の坂道"]),
+        (True, "cp1252", ["Nobody’s Orchard"]),
+        (False, "cp932", ["風の坂道"]),
+        (False, "cp1252", ["Société Générale d’Images", "Théâtre Noël"]),
+        (False, "mac_roman", ["Société Générale d’Images", "Théâtre Noël"]),
+        (False, "cp949", ["바람의 언덕", "마지막 여름"]),
+        (False, "gb18030", ["风中的山路", "最后一个夏天"]),
+        (False, "cp950", ["風中的山路", "最後一個夏天"]),
+        (False, "cp1250", ["Łódź nocą", "Książę i żebrak"]),
+        (False, "cp1251", ["Последнее лето", "Дорога на север"]),
+        (False, "cp1253", ["Το τελευταίο καλοκαίρι", "Ο δρόμος προς τον βορρά"]),
+        (False, "cp1254", ["Kış Güneşi", "Dağların Şarkısı"]),
     ],
 )
-def test_an_uncommon_encoding_is_read_with_a_notice(encoding, titles):
-    decoded = decode_text(as_list(*titles).encode(encoding))
+def test_other_encoding_is_read_and_named_as_in_the_menu(uses_japanese, encoding, titles):
+    decoded = decode_text(as_list(*titles).encode(encoding), uses_japanese=uses_japanese)
     assert (decoded.text, get_codes(decoded)) == (as_list(*titles), ["uncertain-encoding"])
+    assert ENCODING_LABELS[decoded.encoding] in str(decoded.notices[0].message)
 
 
-@pytest.mark.parametrize("encoding", ["cp1253", "koi8_r", "cp1255", "cp874"])
-def test_other_scripts_are_never_misread_silently(encoding):
-    titles = {
-        "cp1253": ["Το τελευταίο καλοκαίρι", "Ο δρόμος προς τον βορρά", "Η θάλασσα και το φως της ημέρας"],
-        "koi8_r": ["Последнее лето", "Дорога на север", "Море и свет нового дня"],
-        "cp1255": ["הקיץ האחרון", "הדרך צפונה", "הים ואור היום"],
-        "cp874": ["ฤดูร้อนสุดท้าย", "ถนนสู่ภาคเหนือ", "ทะเลและแสงของวัน"],
-    }[encoding]
-    assert get_codes(decode_text(as_list(*titles).encode(encoding))) == ["uncertain-encoding"]
+def test_misread_file_has_notice_until_user_chooses_encoding():
+    data = as_list("Gęsia Skórka").encode("cp1250")
+    (notice,) = open_table(data, max_rows=9, uses_japanese=True).notices
+    assert "Windows-1252. If “Gêsia Skórka” looks wrong" in str(notice.message)
+    table = open_table(data, ReadOptions("cp1250"), max_rows=9)
+    assert (table.grid.columns[0][1], table.notices) == ("Gęsia Skórka", ())
 
 
-def test_ambiguous_encoding_gets_notice_until_user_chooses():
-    data = as_list("駅前").encode("euc_jp")
-    (notice,) = open_table(data, max_rows=9).notices
-    assert "but its encoding may be" in str(notice.message)
-    table = open_table(data, ReadOptions("euc_jp"), max_rows=9)
-    assert (table.grid.columns[0][1], table.notices) == ("駅前", ())
+@pytest.mark.parametrize(("encoding", "title"), [("cp1252", "Café Crème"), ("cp932", "風の坂道")])
+def test_encoding_is_detected_after_many_ascii_rows(encoding, title):
+    text = as_list(*["Plain"] * 50_000, title)
+    assert decode_text(text.encode(encoding), uses_japanese=True).text.endswith(f"{title},2020\r\n")
 
 
-def test_encoding_is_detected_from_one_accent_after_many_ascii_rows():
-    text = as_list(*["Plain"] * 50_000, "Café Crème")
-    assert decode_text(text.encode("cp1252")).text == text
+def test_padded_file_is_read():
+    table = open_table(as_list("風の坂道").encode("cp932") + bytes(50), max_rows=9)
+    assert table.grid.columns[0][1] == "風の坂道"
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "cp932", "euc_jp"])
-def test_a_damaged_file_is_not_read_in_another_encoding(encoding):
+def test_file_that_fits_no_encoding_is_rejected_with_line():
     data = (
-        as_list("風の坂道をのぼって", "さいごの夏休み", "ガラスのうさぎ").encode(encoding) + b"\x8f,2020\r\n"
+        as_list("風の坂道をのぼって", "さいごの夏休み", "ガラスのうさぎ").encode("cp932") + b"\x8f,2020\r\n"
     )
     with pytest.raises(ReadError, match="Line 5 could not be read"):
-        decode_text(data)
+        decode_text(data, uses_japanese=True)
 
 
 @pytest.mark.parametrize("title", ["CafÃ© Society", "Nobodyâ€™s Orchard", "?????", "Caf\ufffd", "縺輔＞縺斐"])

@@ -36,11 +36,11 @@ def titles(data):
     [
         ("utf-8", "utf-8", TEXT),
         ("utf-8-sig", "utf-8", TEXT),
-        ("utf-16", "utf-16-le", TEXT),
+        ("utf-16", "utf-16", TEXT),
         ("utf-16-le", "utf-16-le", TEXT + "a,b\n" * 9),
         ("utf-16-be", "utf-16-be", TEXT + "a,b\n" * 9),
         ("cp932", "cp932", WITHOUT_PLANE_2),
-        ("euc_jp", "euc_jp", WITHOUT_PLANE_2.replace("髙", "高")),
+        ("euc_jp", "euc_jis_2004", WITHOUT_PLANE_2.replace("髙", "高")),
         ("cp932", "cp932", "題名\nﾈｺﾏﾁ\nネコ町\n"),
     ],
 )
@@ -136,7 +136,7 @@ def test_invalid_row_is_skipped_and_reported_with_line_and_column(cells, column)
         (b"Title\n", 2, "no data below"),
         (b'Title\nA\n"B\nC\n', 3, "unmatched quotation mark"),
         (b'Title\nA\n"B" C"D\nD\n', 3, "unmatched quotation mark"),
-        ("題名\nあ".encode() + b"\xff\xfe\xfd\x80", 2, "could not be read"),
+        ("題名\n霧".encode()[:-1], 2, "could not be read"),
         (b"%PDF-1.7\n", 0, "PDF"),
         (b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", 0, "damaged"),
         (b"<html><table><tr><td>Title", 0, "Web pages"),
