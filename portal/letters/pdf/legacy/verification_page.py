@@ -6,6 +6,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 from itertools import compress
 
+import segno
+
 from portal.letters.pdf.labels import format_utc_time, label, multilingual_label
 from portal.letters.pdf.page_template import (
     WIDTH,
@@ -18,7 +20,6 @@ from portal.letters.pdf.page_template import (
 from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.pagination import DrawingBlock, FlowBlock, PageBreak, paginate_blocks
 from portal.lib.pdf.tables import TableBlock
-from portal.lib.qr_codes import build_qr_matrix
 
 QR_SIZE = 92.0  # Side of the QR code in points. Modules of at least 0.9 mm scan from paper.
 _FONT_SIZES = (9.0, 8.6, 8.2, 7.8)
@@ -103,7 +104,7 @@ def _get_proof_statements(letter: LayoutContext, language: str) -> list[str]:
 def build_qr_code(letter: LayoutContext) -> DrawingBlock:
     """Build the QR code for the verification URL, drawn to the right of the text."""
     url = str(letter.record["verify_url"])
-    matrix = build_qr_matrix(url)
+    matrix = segno.make(url, error="m", micro=False).matrix
     side = QR_SIZE / len(matrix)
 
     def paint(canvas: PdfCanvas, x: float, _top: float) -> None:
