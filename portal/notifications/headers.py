@@ -72,7 +72,11 @@ class _FoldedOnceHeader(BaseHeader):
 
 
 class _CachingHeaderRegistry(HeaderRegistry):
-    """A header registry with caches. The standard one creates a class and reparses for every header."""
+    """A header registry with caches. The standard one creates a class and reparses for every header.
+
+    Without this module's caches, delivering a code ("from the code page to the code" in docs/performance.md)
+    takes 1.2 times the CPU time.
+    """
 
     def __init__(self) -> None:
         super().__init__(base_class=_FoldedOnceHeader)

@@ -1,6 +1,7 @@
 """Create a rehearsal's database on a second core, while the code and the input files are being loaded.
 
-``python -m portal.rehearsal.schema URL`` applies the migrations.
+``python -m portal.rehearsal.schema URL`` applies the migrations. Without the subprocess, "Whole `rehearse`,
+the 36 real lists" in docs/performance.md takes 1.15 times the CPU time in its main thread.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """An email message that serializes quickly.
 
-The standard library handles a body line by line, once for each level of nesting. That takes over 0.1 s for a
-letter, and every signatory is sent the same one. It also compiles a regular expression and parses a header
-for each random boundary, which takes longer than rendering a receipt.
+The standard library handles a body line by line, once for each level of nesting, and every signatory is sent
+the same letter. It also compiles a regular expression and parses a header for each random boundary. With its
+serializer, "Whole `rehearse`, the 36 real lists" in docs/performance.md takes 1.18 times the CPU time.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Store compiled templates in the data folder, so that a new process need not compile them again."""
+"""Store compiled templates in the data folder, so that a new process need not compile them again.
+
+Without this, "The first three pages after a restart" in docs/performance.md take 2.4 times the CPU time.
+"""
 
 from __future__ import annotations
 
