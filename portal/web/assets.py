@@ -14,12 +14,11 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Final
 
-from flask import Blueprint, Flask, Response, current_app, request
+from flask import Blueprint, Flask, Response, current_app, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal.core.errors import NotFound
 from portal.web.access import public
-from portal.web.jinja.environment import get_fixed_url
 
 bp = Blueprint("assets", __name__)
 _BUNDLE_NAME = re.compile(r"(rensho|editor|signature)-[0-9a-f]{20}\.(css|js)")
@@ -111,8 +110,8 @@ def init(app: Flask) -> None:
     app.extensions["rensho-assets"] = {asset.name: asset for asset in (style, code, pad, *editor.values())}
     app.register_blueprint(bp)
     app.jinja_env.globals.update(
-        style_address=lambda: get_fixed_url("assets.file", name=style.name),
-        script_address=lambda: get_fixed_url("assets.file", name=code.name),
-        signature_script_url=lambda: get_fixed_url("assets.file", name=pad.name),
-        editor_asset=lambda kind: get_fixed_url("assets.file", name=editor[kind].name),
+        style_address=lambda: url_for("assets.file", name=style.name),
+        script_address=lambda: url_for("assets.file", name=code.name),
+        signature_script_url=lambda: url_for("assets.file", name=pad.name),
+        editor_asset=lambda kind: url_for("assets.file", name=editor[kind].name),
     )

@@ -164,9 +164,7 @@ def _hash_file(path: str, _modified: float) -> str:
 def get_static_url(filename: str) -> str:
     """Return a static file's URL with a content hash, so that it can be cached indefinitely."""
     path = f"{current_app.static_folder}/{filename}"
-    return environment.get_fixed_url(
-        "static", filename=filename, v=_hash_file(path, Path(path).stat().st_mtime)
-    )
+    return url_for("static", filename=filename, v=_hash_file(path, Path(path).stat().st_mtime))
 
 
 def init(app: Flask, settings: Settings) -> None:

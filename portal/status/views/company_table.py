@@ -36,7 +36,6 @@ from portal.web.components.table_view import TableListing, get_table_listing
 from portal.web.components.tables import TablePage, get_page_bounds
 from portal.web.hooks import get_hooks
 from portal.web.installation import current_installation
-from portal.web.jinja.environment import build_url
 
 _MAX_ROWS_WITHOUT_SEARCH = 25
 
@@ -100,24 +99,24 @@ class CompanyTable:
             ("receipt", "send", "change", "record", "withdraw", "void")
         )
         if row.signoff and self.act.may_read_private(row.signoff.member_id):
-            urls["receipt"] = build_url("signoffs.receipt", signoff_id=row.signoff.id)
+            urls["receipt"] = url_for("signoffs.receipt", signoff_id=row.signoff.id)
         if self.may_send_links and self.status.letter:
             letter_id = row.late_round.letter_id if row.late_round else self.status.letter.id
             ids: dict[str, Any] = {"letter_id": letter_id, "member_id": row.line.member_id}
             if self.can_send_link(row):
-                urls["send"] = build_url("signoffs.send_link", **ids)
+                urls["send"] = url_for("signoffs.send_link", **ids)
             has_link = any(signer.has_link for signer in row.contact.signers[:1])
             if row.line.on_roll or (has_link and not self.status.round):
-                urls["change"] = build_url("signoffs.request_signer", **ids, back=self.return_url)
+                urls["change"] = url_for("signoffs.request_signer", **ids, back=self.return_url)
             urls["record"] = self._build_record_url(row)
         if approval := self._find_removable_approval(row):
             round_id, member_id = approval.round_id, approval.member_id
             if self.act.may(Permission.answer_record) and member_id not in self.withdrawing_ids:
-                urls["withdraw"] = build_url(
+                urls["withdraw"] = url_for(
                     "signoffs.record_withdrawal", round_id=round_id, member_id=member_id
                 )
             if self.act.may(Permission.approval_void):
-                urls["void"] = build_url("signoffs.void", round_id=round_id, signoff_id=approval.id)
+                urls["void"] = url_for("signoffs.void", round_id=round_id, signoff_id=approval.id)
         return urls
 
     def _find_removable_approval(self, row: CompanyRow) -> SignoffView | None:
@@ -132,10 +131,10 @@ class CompanyTable:
             return None
         if member_id not in self.unconfirmed_ids and self.can_record_answer(row):
             view = row.late_round or self.status.round
-            url = build_url("signoffs.record", round_id=view.id, member_id=member_id)
-            return build_url("signoffs.extend", round_id=view.id, next=url) if view.can_reopen else url
+            url = url_for("signoffs.record", round_id=view.id, member_id=member_id)
+            return url_for("signoffs.extend", round_id=view.id, next=url) if view.can_reopen else url
         if self.can_record_late(row):
-            return build_url("sending.record_late", round_id=self.status.round.id, member_id=member_id)
+            return url_for("sending.record_late", round_id=self.status.round.id, member_id=member_id)
         return None
 
     def is_reminder(self, row: CompanyRow) -> bool:

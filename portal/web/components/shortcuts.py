@@ -10,10 +10,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from flask import url_for
+
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.web.context import current_actor
-from portal.web.jinja.environment import get_fixed_url
 
 
 @dataclass(frozen=True)
@@ -33,7 +34,7 @@ class Shortcut:
     @property
     def url(self) -> str:
         """The URL to navigate to, or an empty string if the shortcut stays on the page."""
-        return get_fixed_url(self.endpoint) if self.endpoint else ""
+        return url_for(self.endpoint) if self.endpoint else ""
 
 
 SHORTCUTS: Final[Sequence[Shortcut]] = (

@@ -1,15 +1,14 @@
-"""Flask's Jinja environment, with faster template loading, translation and URL building."""
+"""Flask's Jinja environment, with faster template loading and translation."""
 
 from __future__ import annotations
 
-import re
 import threading
 from collections.abc import MutableMapping
 from functools import lru_cache
 from gettext import NullTranslations
-from typing import Any, Final
+from typing import Any
 
-from flask import Flask, current_app, request, url_for
+from flask import Flask
 from flask.templating import Environment
 from jinja2 import Template
 from markupsafe import Markup
@@ -17,9 +16,6 @@ from markupsafe import Markup
 from portal.core.i18n import messages
 from portal.core.i18n.numbers import format_parameter
 from portal.web.context import current_language
-
-_FIXED_URLS: Final = "rensho-fixed-urls"
-_ID: Final = re.compile("[0-9a-f]{32}")
 
 
 class _PageTemplate(Template):
@@ -80,40 +76,8 @@ def _get_cached_markup(catalogue: NullTranslations, msgid: str) -> Markup:
     return Markup(catalogue.gettext(msgid)) % {}  # noqa: S704 - the catalogue is trusted
 
 
-def get_fixed_url(endpoint: str, /, **values: str) -> str:
-    """Return a URL that is the same on every page, such as a menu link or an asset, building it only once."""
-    url: str = current_app.extensions[_FIXED_URLS](endpoint, request.script_root, **values)
-    return url
-
-
-def build_url(endpoint: str, /, **values: Any) -> str:
-    """Build a URL like `url_for`, but faster for the links that a list repeats in every row."""
-    given = {name: value for name, value in values.items() if value is not None}
-    if endpoint.startswith(".") or not all(isinstance(v, str) and _ID.fullmatch(v) for v in given.values()):
-        return url_for(endpoint, **values)
-    return _build_id_url(endpoint, given) if given else get_fixed_url(endpoint)
-
-
-def _build_id_url(endpoint: str, ids: dict[str, str]) -> str:
-    """Build a link that a list repeats with other *ids*, routing once per request. Ids need no quoting."""
-    patterns: dict[tuple[str, ...], str] = request.environ.setdefault("rensho.url_patterns", {})
-    if (key := (endpoint, *ids)) not in patterns:
-        placeholders: dict[str, Any] = {name: f"~{name}~" for name in ids}
-        patterns[key] = url_for(endpoint, **placeholders)
-    url = patterns[key]
-    for name, value in ids.items():
-        url = url.replace(f"~{name}~", value)
-    return url
-
-
 def init(app: Flask) -> None:
-    """Install the faster ``_()`` and ``url_for()``. Call after Flask-Babel, whose ``_()`` this replaces."""
-
-    @lru_cache(maxsize=512)
-    def build_once(endpoint: str, _root: str, /, **values: Any) -> str:
-        return url_for(endpoint, **values)
-
-    app.extensions[_FIXED_URLS] = build_once
+    """Install the faster ``_()``. Call after Flask-Babel, whose ``_()`` this replaces."""
     app.jinja_env.globals.update(
-        _=translate_markup, gettext=translate_markup, ngettext=translate_plural_markup, url_for=build_url
+        _=translate_markup, gettext=translate_markup, ngettext=translate_plural_markup
     )
