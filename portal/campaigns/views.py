@@ -47,7 +47,7 @@ bp = Blueprint("campaigns", __name__)
 
 
 @bp.app_template_filter("shared_in")
-def _filter_shared(text: str | None, campaign_id: str) -> str:
+def filter_shared(text: str | None, campaign_id: str) -> str:
     """Return what staff wrote, or "" if it is hidden from the reader. A default reason is translated."""
     if not text or db.read(is_withheld, current_actor(), campaign_id, text):
         return ""

@@ -214,6 +214,15 @@ def find_form_field(name: str) -> Field | None:
     return next((field for form in g.get("forms", ()) for field in form if field.name == name), None)
 
 
+@dataclass(frozen=True)
+class StepUpPrompt:
+    """What a form shows to ask for step-up authentication. See the properties of `StepUpForm`."""
+
+    factors: frozenset[FactorKind]
+    former_passkey_host: str | None
+    sign_in_again: str | None
+
+
 class StepUpForm(Form):
     """A form for a binding action, which requires step-up authentication for that action and object.
 
@@ -256,6 +265,14 @@ class StepUpForm(Form):
     def needs_step_up(self) -> bool:
         """Whether step-up authentication is still required for this action."""
         return self._find_recent_proof(current_actor()) is None
+
+    @cached_property
+    def step_up_prompt(self) -> StepUpPrompt | None:
+        """What ``ui.proof`` shows, if anything. It is cached, so that a view can load it before rendering."""
+        if not self.needs_step_up:
+            return None
+        factors = self.available_factors
+        return StepUpPrompt(factors, self.former_passkey_host, None if factors else self.sign_in_again)
 
     @cached_property
     def available_factors(self) -> frozenset[FactorKind]:

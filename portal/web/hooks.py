@@ -21,7 +21,10 @@ if TYPE_CHECKING:
     from portal.evidence.service import ExpectedExhibit
     from portal.identity.sso.login import SsoRegistry
     from portal.notifications.failures.resend import ResendPolicy
+    from portal.signoffs.answers.signing_page import SigningPage
     from portal.signoffs.rounds.readiness import SealFacts
+    from portal.signoffs.views.page_details import LetterOutcome
+    from portal.signoffs.views.related_letters import CorrespondenceLink
 
 EXTENSION_KEY: Final = "rensho-hooks"
 
@@ -55,6 +58,8 @@ class Hooks:
     list_missing_exhibits: Callable[[Session, Actor, str], Sequence[ExpectedExhibit]]
     describe_seal: Callable[[datetime], SealFacts]
     check_draft: Callable[[Session, Actor, str], tuple[CheckResult, ...]]
+    load_letter_outcome: Callable[[Actor, SigningPage], LetterOutcome]
+    find_correspondence_link: Callable[[Actor, str], CorrespondenceLink | None]
 
     # Failed emails
     resend_policy: ResendPolicy

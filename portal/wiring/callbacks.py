@@ -41,6 +41,7 @@ from portal.wiring.current_user import (
     save_language,
 )
 from portal.wiring.mail import is_email_relevant, reissue_email
+from portal.wiring.signing_page import find_correspondence_link, load_letter_outcome
 from portal.wiring.step_up import (
     find_former_passkey_host,
     find_recent_step_up,
@@ -69,6 +70,8 @@ def create_hooks(installation: Installation) -> Hooks:
         get_default_time_zone=partial(get_default_time_zone, installation.settings),
         read_retention_period=read_retention_period,
         list_missing_exhibits=list_missing_exhibits,
+        load_letter_outcome=load_letter_outcome,
+        find_correspondence_link=find_correspondence_link,
         resend_policy=ResendPolicy(is_email_relevant, reissue_email),
         describe_seal=partial(describe_seal, installation),
         check_draft=partial(check_draft, installation),

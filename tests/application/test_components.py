@@ -65,7 +65,6 @@ NOT_IN_STYLEGUIDE = {
     "letter_tabs": "part of the base template of campaign pages",
     "tabs": "part of the base template of campaign pages",
     "todo_link": "a part of ui.todo_list and ui.letters",
-    "tab": "a part of ui.letter_tabs",
     "tab": "a part of ui.tabs",
     "masthead": "holds the main heading of a public letter, and a page has only one",
     "hint_and_errors": "a part of ui.field",

@@ -136,7 +136,6 @@ def case_file(campaign_id: str) -> ResponseReturnValue:
     return redirect(url_for("tasks.show", errand_id=task_id), 303)
 
 
-@bp.app_template_global()
 def link_opens_case() -> bool:
     """Return True if the user has a personal link that opens the case's correspondence."""
     act = current_actor()

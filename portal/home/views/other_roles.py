@@ -24,7 +24,7 @@ from portal.web.parameters import COMPANY_PARAMETER
 
 
 @dataclass(frozen=True)
-class _Task:
+class OtherRoleTask:
     """A task for a ``company``, or else the association. ``seat_id`` is the seat to switch to, if any."""
 
     subject: Mapping[str, str]
@@ -34,8 +34,8 @@ class _Task:
     seat_id: str | None
 
 
-@bp.app_template_global("list_other_role_tasks")
-def _list_tasks() -> list[_Task]:
+@bp.app_template_global()
+def list_other_role_tasks() -> list[OtherRoleTask]:
     act, user = current_actor(), get_signed_in_user()
     may_have_both = Role.officer in act.roles or (act.member_id and user.seats != 1)
     return (
@@ -45,7 +45,7 @@ def _list_tasks() -> list[_Task]:
     )
 
 
-def _load_tasks(session: Session, act: Actor, user: SignedInUser) -> list[_Task]:
+def _load_tasks(session: Session, act: Actor, user: SignedInUser) -> list[OtherRoleTask]:
     roles = mailbox.list_roles(session, act, token=user.token) if act.is_staff else []
     signers = [mailbox.act_as(act, role) for role in roles]
     tasks = (
@@ -67,10 +67,10 @@ def _load_tasks(session: Session, act: Actor, user: SignedInUser) -> list[_Task]
 
 def _iter_company_tasks(
     session: Session, act: Actor, signers: Sequence[Actor], seat_id: str | None
-) -> Iterator[_Task]:
+) -> Iterator[OtherRoleTask]:
     for row in list_member_letters(session, act, signers):
         if task := row.task:
-            yield _Task(
+            yield OtherRoleTask(
                 row.subject,
                 row.company,
                 task.label,
@@ -79,12 +79,12 @@ def _iter_company_tasks(
             )
 
 
-def _iter_officer_tasks(session: Session, act: Actor, seat_id: str | None) -> Iterator[_Task]:
+def _iter_officer_tasks(session: Session, act: Actor, seat_id: str | None) -> Iterator[OtherRoleTask]:
     campaign_ids = letter_list.list_campaign_ids(session, act)
     for row in letter_list.load_rows(session, act, campaign_ids, act.at.date(), with_rounds=False):
         for task in row.tasks:
             if task.permission is Permission.countersignature_place:
-                yield _Task(
+                yield OtherRoleTask(
                     row.status.campaign.title,
                     None,
                     task.label,

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-
 from flask import request
 from flask.typing import ResponseReturnValue
 
@@ -23,14 +21,12 @@ from portal.letters.signer_summary import (
     SignerSummary,
     find_letter_withdrawal,
     find_signer_summary,
-    get_sealed_paragraph,
 )
 from portal.letters.views.base import bp, send_download
 from portal.members.setup.settings import get_time_zone
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.exhibits import as_link_reader, get_exhibit_file
 from portal.signoffs.answers.participation import get_own_stage
-from portal.signoffs.answers.signing_page import SigningPage
 from portal.signoffs.dto import RoundView
 from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.requests.service import find_signer, get_granted_request
@@ -57,16 +53,6 @@ def letter_withdrawal_of(round_: RoundView, with_reason: bool) -> LetterWithdraw
     if round_.frozen_at is None and not round_.superseded:
         return None
     return db.fetch(find_letter_withdrawal, round_.letter_id, with_reason=with_reason)
-
-
-@bp.app_template_global("coalition_paragraph_of")
-def _get_coalition_paragraph(page: SigningPage) -> Mapping[str, str]:
-    """Return the paragraph by language: a preview until the letter is issued, and then the sealed one."""
-    if not page.own:
-        return {}
-    if page.round.frozen_at and ("coalition" in page.round.frame or page.line.is_supporter):
-        return db.read(get_sealed_paragraph, current_actor(), round_=page.round)
-    return page.own.behalf
 
 
 @route(bp, "/rounds/<round_id>/preview.pdf", Permission.round_read)

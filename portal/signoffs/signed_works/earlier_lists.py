@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 
@@ -56,6 +57,10 @@ class EarlierList:
     def load_works(self, session: Session) -> list[WorkRow]:
         """Return the works. ``limit`` applies to those without a consent."""
         return reuse.load_reusable_works(session, self.submission, self.limit)
+
+    def count_works(self, session: Session) -> Counter[WorkListing]:
+        """Count the works by the listing that a copy of the list would give them."""
+        return Counter(work.consent or self.limit for work in self.load_works(session))
 
 
 def find_earlier_list(

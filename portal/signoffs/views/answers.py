@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Any
-from zoneinfo import ZoneInfo
 
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
@@ -19,8 +17,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.document.document import Document
 from portal.drafting.service import order_languages
-from portal.members.invitations.answers import accept_own_signer_invitation, find_own_signer_invitation
-from portal.members.setup.settings import get_time_zone
+from portal.members.invitations.answers import accept_own_signer_invitation
 from portal.members.views.base import switch_seat
 from portal.signoffs import service
 from portal.signoffs.answers import merged_entries, participation
@@ -43,7 +40,7 @@ from portal.signoffs.answers.reservations import RESERVATION_CHANGED_MESSAGE, li
 from portal.signoffs.answers.service import withdraw_signoff
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page, load_supplement_page
 from portal.signoffs.consents import describe_listing
-from portal.signoffs.dto import RollLine, RoundView
+from portal.signoffs.dto import RoundView
 from portal.signoffs.forms.answers import (
     LiftReservationForm,
     SignoffForm,
@@ -66,6 +63,7 @@ from portal.signoffs.signed_works.typed_lists import replace_and_sign
 from portal.signoffs.views import unsent_answers
 from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, refresh_shown_field
 from portal.signoffs.views.company_binding import SIGNER_PARAMETER
+from portal.signoffs.views.page_details import load_page_details
 from portal.signoffs.views.receipts import redirect_to_thanks
 from portal.signoffs.views.signing_list import (
     bind_replacement,
@@ -77,10 +75,10 @@ from portal.signoffs.views.signing_list import (
     start_replacement,
     submit_works,
 )
+from portal.signoffs.views.works_details import load_works_details
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user
 from portal.web.form_errors import to_form_errors
-from portal.web.installation import current_installation
 from portal.web.layout import apply_posted_language
 from portal.web.parameters import add_query, validate_local_path
 from portal.web.responses import flash_and_redirect, flash_message, flash_problem
@@ -119,11 +117,6 @@ def sign(round_id: str) -> ResponseReturnValue:
     if page.next_round_id and request.method == "POST":
         page = db.read(load_signing_page, act, source=page.next_round_id)
     return render_signing_page(page, form)
-
-
-@bp.app_template_global("is_invited_as_signer")
-def _is_invited_as_signer() -> bool:
-    return db.read(find_own_signer_invitation, current_actor()) is not None
 
 
 def _find_own_request(act: Actor, view: RoundView) -> str | None:
@@ -237,7 +230,12 @@ def _render_confirmation(page: SigningPage, form: SignoffForm) -> ResponseReturn
     unsent_answers.save_answer(page, form)  # "View list" opens a tab that leads back to the signing page.
     overruled = db.fetch(find_overruled_answer, page.round, page.line.member_id, form.answer())
     return render_template(
-        "signoffs/sign_confirm.html", page=page, form=form, narrowed=narrowed, overruled=overruled
+        "signoffs/sign_confirm.html",
+        page=page,
+        works=load_works_details(current_actor(), page, form, reviews=True),
+        form=form,
+        narrowed=narrowed,
+        overruled=overruled,
     )
 
 
@@ -285,6 +283,7 @@ def render_signing_page(
     html = render_template(
         "signoffs/sign.html",
         page=page,
+        details=load_page_details(act, page, form),
         form=form,
         problems=problems,
         code=language,
@@ -379,20 +378,6 @@ def refresh_entry_field(form: SignoffForm, entry: PrintedEntry) -> tuple[FieldEr
     was_displayed = bool(form.entry.data)
     errors = refresh_digest_fields(form, {"entry": entry.digest}, {"entry": ENTRY_CHANGED_MESSAGE})
     return errors if was_displayed else ()
-
-
-@bp.app_template_global()
-def describe_entry(entry: PrintedEntry, line: RollLine, document: Document) -> dict[str, Any]:
-    """Return the values that show how the member will appear in the letter."""
-    act, settings = current_actor(), current_installation().settings
-    zone = db.fetch(get_time_zone, settings)
-    titles = (get_localized_text(entry.title, language) for language in document.languages if entry.title)
-    return {
-        "entry": entry,
-        "printed": list_printed_names(line, document.languages),
-        "printed_titles": list(dict.fromkeys(titles)),
-        "today": act.at.astimezone(ZoneInfo(zone)).date(),
-    }
 
 
 def can_delegate(act: Actor, view: RoundView) -> bool:

@@ -33,8 +33,8 @@ _NOT_SIGNER_MESSAGE = msg(
 )
 
 
-@bp.app_template_global("current_issuer_names")
-def _list_issuer_names(view: RoundView) -> list[Mapping[str, str]]:
+@bp.app_template_global()
+def current_issuer_names(view: RoundView) -> list[Mapping[str, str]]:
     """Return the joint issuers' current names, which do not reveal whether they have signed."""
     issuer_ids = list_issuer_ids(view.frame)
     names = db.fetch(member_names, issuer_ids)

@@ -19,7 +19,7 @@ from portal.signoffs.forms.answers import CountersignForm, ReturnToDraftingForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.rounds import deferral, progress
 from portal.signoffs.signed_works import entries
-from portal.signoffs.views.base import bp, refresh_digest_fields
+from portal.signoffs.views.base import refresh_digest_fields
 from portal.web.form_errors import to_form_errors
 
 TITLE_SEPARATORS = {"ja": "　"}
@@ -67,7 +67,6 @@ def _get_position(view: RoundView, line: RollLine, language: str) -> tuple[objec
     return line.is_supporter, keys.get(language, []), get_sort_key(line, rule)
 
 
-@bp.app_template_global()
 def deferrals_of(view: RoundView) -> dict[str, str | None]:
     """Return `deferral.get_deferrals`. A member's page must show only its own."""
     return db.fetch(deferral.get_deferrals, view.id) if view.collects_late_signatures else {}

@@ -6,39 +6,53 @@ A personal link shows it without a code, and carries a first comment through the
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import dataclass
 
 from flask import flash, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
+from portal.campaigns.views import filter_shared
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, PortalError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.discussion.policy import build_passage_path
 from portal.drafting.discussion.proposal_queries import count_open_by_passage
-from portal.drafting.service import load_letter
 from portal.signoffs.answers import participation
 from portal.signoffs.answers.participation import DraftPage
 from portal.signoffs.answers.unseen_changes import find_recipient_change
 from portal.signoffs.forms.answers import SignoffForm
 from portal.signoffs.forms.links import DraftForm, LinkTask, clean_passage_path
-from portal.signoffs.requests.case import get_case_stages
 from portal.signoffs.requests.dto import LinkView
-from portal.signoffs.requests.stage import Stage
 from portal.signoffs.views import link_auth
 from portal.signoffs.views.answers import choose_text_language
 from portal.signoffs.views.base import bp
+from portal.signoffs.views.related_letters import CaseLinks, load_case_links
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.form_errors import to_form_errors
+from portal.works.lists.signed import explain_list_lock
+from portal.works.published_lists.service import get_current_check
 
 _TASK_ENDPOINTS = {LinkTask.works: "signoffs.upload_works", LinkTask.delegate: "signoffs.delegate"}
 _WORKS_ONLY_MESSAGE = msg("You cannot sign because you have been asked only to provide the works list.")
 _VOTE_ENDED_MESSAGE = msg(
     "Your answer was not sent, because the letter has been revised. You will receive a new request to sign."
 )
+
+
+@dataclass(frozen=True)
+class _DraftDetails:
+    """What the page displays besides its `DraftPage`. Text that is hidden from the reader is empty."""
+
+    case: CaseLinks | None
+    message: str
+    change_notes: list[str]
+    list_lock: LazyMessage | None
+    has_matches: bool
+    has_recent_code: bool
 
 
 @route(bp, "/drafts/<letter_id>/current", Permission.round_read, methods=("GET", "POST"))
@@ -59,27 +73,6 @@ def letter(letter_id: str) -> ResponseReturnValue:
 
 def _is_for_works(act: Actor) -> bool:
     return act.grant is not None and act.grant.for_works
-
-
-@bp.app_template_global("other_letters_of")
-def _list_other_letters(campaign_id: str, letter_id: str) -> list[tuple[Stage, bool, bool]]:
-    """Return the other letters of the case for a signer, whether each is open, and if it has a supplement."""
-    act = current_actor()
-    is_only_letter = not act.grant and db.fetch(drafting.list_active_letter_ids, campaign_id) == [letter_id]
-    if is_only_letter or _is_for_works(act):
-        return []
-    stages = db.fetch(get_case_stages, campaign_id, act.member_id or "")
-    parents = [db.fetch(load_letter, key).supplements for key in stages] if len(stages) > 1 else []
-    readable = stages.values() if act.grant else db.read(participation.list_own_stages, act, campaign_id)
-    return [
-        (
-            stage,
-            stage.is_open(act.at),
-            any(parent and parent.round_id == stage.round_id for parent in parents),
-        )
-        for stage in readable
-        if stage.letter_id != letter_id and (stage.round or stage.takes_comments)
-    ]
 
 
 def is_draft_link(opened: LinkView) -> bool:
@@ -159,6 +152,22 @@ def _add_comment(form: DraftForm) -> ResponseReturnValue:
     return redirect(build_passage_path(revision_id, form.location), 303)
 
 
+def _load_details(act: Actor, page: DraftPage, *, by_link: bool) -> _DraftDetails:
+    stage, link = page.stage, page.request
+    campaign_id, for_works = stage.campaign_id, bool(link and link.for_works)
+    may_be_locked = stage.collects_works and page.is_open and not by_link
+    shows_matches = stage.collects_works and (page.is_open if by_link else page.submission)
+    notes = page.since.notes if page.since and not for_works else ()
+    return _DraftDetails(
+        case=None if by_link else load_case_links(act, campaign_id, stage.letter_id),
+        message=filter_shared(link.message, campaign_id) if link else "",
+        change_notes=[filter_shared(note, campaign_id) for note in notes],
+        list_lock=db.read(explain_list_lock, act, campaign_id) if may_be_locked else None,
+        has_matches=bool(shows_matches and db.fetch(get_current_check, campaign_id)),
+        has_recent_code=by_link and link is not None and link_auth.has_recent_code(link),
+    )
+
+
 def _render_own_page(
     letter_id: str, form: DraftForm, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
@@ -191,6 +200,7 @@ def _render(
         readdressed=db.fetch(find_recipient_change, page.stage, member_id),
         answer=SignoffForm().typed_answer,
         page=page,
+        details=_load_details(act, page, by_link=token is not None),
         open_counts=db.read(count_open_by_passage, act, revision_id=page.revision.id) if has_comments else {},
         form=form,
         problems=problems,

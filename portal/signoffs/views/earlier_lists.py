@@ -46,8 +46,8 @@ bp.add_app_template_global(listing_limits.count_listed_works)
 
 @bp.app_template_global()
 def count_reusable_works(earlier: earlier_lists.EarlierList) -> Counter[WorkListing]:
-    """Count the works by the listing that a copy of the list would give them."""
-    return Counter(work.consent or earlier.limit for work in db.fetch(earlier.load_works))
+    """Return `EarlierList.count_works`."""
+    return db.fetch(earlier.count_works)
 
 
 @bp.app_template_global()

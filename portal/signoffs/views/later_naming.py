@@ -14,7 +14,6 @@ from portal.core.permissions import Permission
 from portal.signoffs.answers import later_naming
 from portal.signoffs.answers.signing_page import load_signing_page
 from portal.signoffs.corrections.recipient_only import has_earlier_recipient
-from portal.signoffs.dto import RoundView
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -30,14 +29,6 @@ class _NamingForm(StepUpForm):
         choices=[("addressee", _l("Name us to the recipients only")), ("unnamed", _l("Do not name us"))],
         render_kw={"required": True},
         validate_choice=False,
-    )
-
-
-@bp.app_template_global("can_limit_naming")
-def _can_limit_naming(view: RoundView) -> bool:
-    act = current_actor()
-    return act.may(Permission.signoff_withdraw) and bool(
-        db.read(later_naming.get_naming_options, act, view).namings
     )
 
 

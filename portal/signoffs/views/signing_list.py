@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
 
 from flask import redirect, request, url_for
 from flask.typing import ResponseReturnValue
@@ -16,7 +15,7 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.signoffs.answers.confirmation import UNSEEN, ConfirmationRequiredError
-from portal.signoffs.answers.participation import get_default_listing, take_part
+from portal.signoffs.answers.participation import take_part
 from portal.signoffs.answers.recording import is_answer_recorded
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.disclosure.matcher import TermKind
@@ -39,14 +38,12 @@ from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.responses import flash_message
 from portal.works.claims.service import list_visible_claims
-from portal.works.fields.work import LISTING_LABELS, WorkListing
-from portal.works.lists.service import get_draft_page, get_works_list, read_list
 from portal.works.views.base import member_scope
 from portal.works.views.uploads import start_import
 
 
 @dataclass(frozen=True)
-class _TypedWorks:
+class TypedWorks:
     """The typed titles, and the signer's answer about the lines that may be confidential or not titles.
 
     ``digest`` identifies the ``doubted`` lines. ``is_seen`` means that the submitted page showed them.
@@ -82,7 +79,7 @@ class _TypedWorks:
         return any(mark in title for title in self.titles for mark in ",;、，；")
 
 
-def read_typed_works(form: SignoffForm | OfflineAnswerForm) -> _TypedWorks:
+def read_typed_works(form: SignoffForm | OfflineAnswerForm) -> TypedWorks:
     """Read the titles typed with an approval. Raises `ValidationError` if they cannot be listed."""
     text = form.works_titles.data or "" if form.approves else ""
     if is_too_long([line for line in text.splitlines() if line.strip()]):
@@ -94,7 +91,7 @@ def read_typed_works(form: SignoffForm | OfflineAnswerForm) -> _TypedWorks:
     try:
         titles = [row.title for row in signing_list.parse_titles(text)]
     except signing_list.PastedTableError:
-        return _TypedWorks([], [], "", is_seen=False, kept=frozenset(), is_table=True)
+        return TypedWorks([], [], "", is_seen=False, kept=frozenset(), is_table=True)
     doubted = titles if any(map(is_withholding_request, titles)) else list(filter(is_doubtful, titles))
     digest = digest_of(doubted)
     is_seen = request.form.get("shown_lines") == digest
@@ -103,7 +100,7 @@ def read_typed_works(form: SignoffForm | OfflineAnswerForm) -> _TypedWorks:
     titles = [title for title in titles if title not in doubted]
     cleared = set(request.form.get("title_boxes", "").split()) - set(request.form)
     unticked = frozenset(title for title in titles if cleared and _name_title_box(title) in cleared)
-    return _TypedWorks(titles, doubted, digest, is_seen, kept, unticked=unticked)
+    return TypedWorks(titles, doubted, digest, is_seen, kept, unticked=unticked)
 
 
 @bp.app_template_filter("title_box")
@@ -112,8 +109,8 @@ def _name_title_box(title: str) -> str:
     return f"keep_{digest_of(title)[-12:]}"
 
 
-@bp.app_template_global("review_typed_works")
-def _review_typed_works(form: Form) -> _TypedWorks | None:
+@bp.app_template_global()
+def review_typed_works(form: Form) -> TypedWorks | None:
     """Return the typed works that sending the form would submit, if it is an answer and they are valid."""
     try:
         if isinstance(form, OfflineAnswerForm):
@@ -127,7 +124,7 @@ def drop_replaced_paste(round_id: str, form: SignoffForm) -> None:
     """Clear a pasted table or rejected text if the signer has chosen to upload a file instead."""
     upload_url = url_for("signoffs.upload_works", round_id=round_id)
     if request.form.get("task") == "works" or request.form.get("detour") == upload_url:
-        typed = _review_typed_works(form)
+        typed = review_typed_works(form)
         if typed is None or typed.is_table:
             form.works_titles.data = form.replaces_list.data = ""
 
@@ -285,25 +282,8 @@ def _has_unseen_effect(page: SigningPage, form: SignoffForm) -> bool:
     )
 
 
-@bp.app_template_global("describe_saved_list")
-def _describe_saved_list(campaign_id: str) -> dict[str, Any] | None:
-    """Return the values that show the company's unsubmitted list, or None if it has none."""
-    act = current_actor()
-    scope = member_scope(act, campaign_id)
-    saved = db.fetch(read_list, **scope) and db.read(get_works_list, act, **scope)
-    if not saved or not (saved.count or saved.to_mend):
-        return None
-    listing = db.fetch(get_default_listing, saved)
-    return {
-        "list": saved,
-        "is_ready": signing_list.is_submitted_by_signing(saved),
-        "titles": [numbered.row.title for numbered in db.read(get_draft_page, act, **scope).rows],
-        "limit": None if listing is WorkListing.public else LISTING_LABELS[listing],
-    }
-
-
-@bp.app_template_global("has_shared_works")
-def _has_shared_works(campaign_id: str) -> bool:
+@bp.app_template_global()
+def has_shared_works(campaign_id: str) -> bool:
     """Return True if the user's company has an ownership claim that it may see."""
     act = current_actor()
     may_read = act.member_id and act.may(Permission.claim_read)

@@ -38,7 +38,6 @@ from portal.works.lists.service import get_works_list
 from portal.works.lists.signed import require_list_unlocked
 from portal.works.lists.uploads import confirm_upload, get_upload_preview
 from portal.works.submissions.removal import is_covered
-from portal.works.submissions.service import list_submission_history
 from portal.works.views.base import member_scope, redirect_to_task
 from portal.works.views.uploads import apply_changed_settings, start_import
 
@@ -107,14 +106,6 @@ def _find_own_missing_titles(campaign_id: str, answer: SignoffView) -> MissingTi
 @bp.app_template_global("summarize_list")
 def _summarize_list(submission: SubmissionView) -> dict[str, Any]:
     return db.fetch(summarize_list, submission)
-
-
-@bp.app_template_global()
-def signed_list(campaign_id: str, signoff: SignoffView) -> SubmissionView | None:
-    """Return the submission that a sign-off covers, if any."""
-    act = current_actor()
-    history = db.read(list_submission_history, act, campaign_id=campaign_id, member_id=signoff.member_id)
-    return next((submission for submission in history if submission.id == signoff.submission_id), None)
 
 
 @route(bp, "/drafts/<letter_id>/works", Permission.works_upload, methods=("GET", "POST"))

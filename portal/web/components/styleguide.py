@@ -30,6 +30,7 @@ from wtforms import (
 from wtforms.widgets import CheckboxInput, ListWidget
 
 from portal.core import normalization
+from portal.core.actor import FactorKind
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
@@ -39,7 +40,7 @@ from portal.web.access import public
 from portal.web.components.charts import ChartFigure, build_chart_table, render_responsive_chart
 from portal.web.components.table_view import get_table_listing
 from portal.web.components.tables import TableColumn, TableFilter, TablePage, TableSpec
-from portal.web.forms import Form
+from portal.web.forms import Form, StepUpPrompt
 from portal.web.installation import current_settings
 
 bp = Blueprint("styleguide", __name__)
@@ -77,13 +78,13 @@ class SampleForm(Form):
     passkey = HiddenField(_l("Passkey"))
     next = HiddenField()
     kept = HiddenField()
-    needs_step_up = True
-    available_factors = frozenset({"passkey", "totp", "password"})
+    step_up_prompt = StepUpPrompt(
+        frozenset({FactorKind.passkey, FactorKind.totp, FactorKind.password}), None, None
+    )
     permission = Permission.factor_change
     about = ""
     typed = ()
     needs_enrolment = False
-    sign_in_again = former_passkey_host = None
 
 
 _SAMPLE_TABLE = TableSpec(

@@ -1,0 +1,136 @@
+"""Load the rest of the signing page, so that its templates run no queries.
+
+`SigningPage` is also loaded to check and store an answer. What is only displayed is loaded here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import date, datetime
+from typing import TYPE_CHECKING, Final
+from zoneinfo import ZoneInfo
+
+from flask import request
+
+from portal import db
+from portal.audit.recovery import Recovery
+from portal.audit.views import get_recoveries
+from portal.campaigns.views import filter_shared
+from portal.core.actor import Actor
+from portal.core.permissions import Permission
+from portal.members.invitations.answers import find_own_signer_invitation
+from portal.members.invitations.joining import list_name_proposals
+from portal.members.setup.settings import get_time_zone
+from portal.signoffs.answers.answer_status import AnswerStatus, load_answer_status
+from portal.signoffs.answers.signing_page import SigningPage
+from portal.signoffs.dto import DeadlineExtension
+from portal.signoffs.forms.answers import SignoffForm
+from portal.signoffs.requests.dto import LinkView, SignatureRequestView
+from portal.signoffs.views.base import extensions_of, takes_part
+from portal.signoffs.views.company_names import current_issuer_names
+from portal.signoffs.views.link_auth import has_recent_code
+from portal.signoffs.views.related_letters import CaseLinks, load_case_links
+from portal.signoffs.views.works_details import WorksDetails, load_works_details
+from portal.web.context import get_signed_in_user
+from portal.web.forms import StepUpPrompt
+from portal.web.hooks import get_hooks
+from portal.web.installation import current_settings
+
+if TYPE_CHECKING:
+    from portal.home.views.other_roles import OtherRoleTask
+    from portal.letters.signer_summary import LetterWithdrawal, SignerSummary
+
+_REVIEW_FIELDS: Final = ("shown_lines", "title_boxes")
+"""Posted once the signer has been asked about the typed lines."""
+
+
+@dataclass(frozen=True)
+class LetterOutcome:
+    """What became of the letter after signing. ``other_role_tasks`` are for a signer who is an officer."""
+
+    issued: SignerSummary | None
+    withdrawal: LetterWithdrawal | None
+    coalition_paragraph: Mapping[str, str]
+    other_role_tasks: Sequence[OtherRoleTask]
+
+
+@dataclass(frozen=True)
+class PageDetails:
+    """What the signing page displays besides its `SigningPage`. Text hidden from the reader is empty."""
+
+    outcome: LetterOutcome
+    answer: AnswerStatus
+    works: WorksDetails
+    case: CaseLinks | None
+    takes_part: bool
+    """Whether the reader can open the case's other pages."""
+    message: str
+    change_notes: Sequence[str]
+    correction_reasons: Sequence[tuple[str, datetime]]
+    issuer_names: Sequence[Mapping[str, str]]
+    extensions: Sequence[DeadlineExtension]
+    recoveries: Sequence[Recovery]
+    proposed_names: Sequence[Mapping[str, str]]
+    signing_date: date | None
+    """Today in the association's time zone, if the letter prints the date of a signature."""
+    awaits_role: bool
+    """Whether the reader was asked to sign with an account that cannot."""
+    is_invited: bool
+    """Whether an invitation would give them that role."""
+    has_recent_code: bool
+    step_up: StepUpPrompt | None
+
+
+def load_page_details(act: Actor, page: SigningPage, form: SignoffForm) -> PageDetails:
+    """Return the details of *page* for its reader, once *form* is ready to be displayed."""
+    view, own, is_member = page.round, page.own, not page.line.is_supporter
+    campaign_id = view.campaign_id
+    outcome = get_hooks().load_letter_outcome(act, page)
+    is_issued = bool(outcome.issued or outcome.withdrawal)
+    answer = db.read(load_answer_status, act, page)
+    correction = answer.correction
+    amendments = correction.since if correction and not correction.answer.is_supporter else ()
+    notes = page.since.notes if page.since and page.is_open and is_member else ()
+    reviews = any(map(request.form.get, _REVIEW_FIELDS)) or request.form.get("do") == "prepare"
+    awaits_role = _awaits_role(act, page)
+    link = page.request if isinstance(page.request, LinkView) else None
+    asks_proof = own and ((page.can_answer and own.context.places) or page.asks_name)
+    return PageDetails(
+        outcome=outcome,
+        answer=answer,
+        works=load_works_details(act, page, form, reviews=reviews),
+        case=load_case_links(act, campaign_id, view.letter_id, is_issued=is_issued) if own else None,
+        takes_part=own is not None and takes_part(campaign_id),
+        message=filter_shared(page.request.message, campaign_id)
+        if page.request and not view.frozen_at
+        else "",
+        change_notes=[filter_shared(note, campaign_id) for note in notes],
+        correction_reasons=[(filter_shared(item.reason, campaign_id), item.at) for item in amendments],
+        issuer_names=current_issuer_names(view) if "issuers" in view.frame else (),
+        extensions=extensions_of(view.id) if is_member else (),
+        recoveries=get_recoveries(),
+        proposed_names=_list_proposed_names(act) if own and view.accepts_names else (),
+        signing_date=_get_today(act) if page.can_answer and page.entry.signer else None,
+        awaits_role=awaits_role,
+        is_invited=awaits_role and db.read(find_own_signer_invitation, act) is not None,
+        has_recent_code=link is not None and (page.can_answer or is_issued) and has_recent_code(link),
+        step_up=form.step_up_prompt if asks_proof else None,
+    )
+
+
+def _awaits_role(act: Actor, page: SigningPage) -> bool:
+    if not (page.own and page.is_open) or page.has_left or act.may(Permission.signoff_place):
+        return False
+    asked = page.request
+    return (
+        isinstance(asked, SignatureRequestView) and asked.email.lower() == get_signed_in_user().email.lower()
+    )
+
+
+def _list_proposed_names(act: Actor) -> list[Mapping[str, str]]:
+    return [proposed for member, proposed in db.fetch(list_name_proposals) if member.id == act.member_id]
+
+
+def _get_today(act: Actor) -> date:
+    return act.at.astimezone(ZoneInfo(db.fetch(get_time_zone, current_settings()))).date()
