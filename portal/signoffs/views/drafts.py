@@ -164,7 +164,7 @@ def _load_details(act: Actor, page: DraftPage, *, by_link: bool) -> _DraftDetail
         change_notes=[filter_shared(note, campaign_id) for note in notes],
         list_lock=db.read(explain_list_lock, act, campaign_id) if may_be_locked else None,
         has_matches=bool(shows_matches and db.fetch(get_current_check, campaign_id)),
-        has_recent_code=by_link and link is not None and link_auth.has_recent_code(link),
+        has_recent_code=isinstance(link, LinkView) and link_auth.has_recent_code(link),
     )
 
 
