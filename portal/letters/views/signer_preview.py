@@ -47,7 +47,6 @@ def issued_letter_of(round_: RoundView, for_member: bool) -> SignerSummary | Non
     return db.read(find_signer_summary, current_actor(), round_=round_, for_member=for_member)
 
 
-@bp.app_template_global()
 def letter_withdrawal_of(round_: RoundView, with_reason: bool) -> LetterWithdrawal | None:
     """Return the withdrawal of the round's letter, or of the letter that it supplements, if any."""
     if round_.frozen_at is None and not round_.superseded:

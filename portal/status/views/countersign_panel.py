@@ -14,16 +14,16 @@ from portal.drafting.readiness.context import Severity
 from portal.drafting.service import load_revision
 from portal.letters.views.countersign import IssueReview, load_issue_review
 from portal.letters.views.letters import IssueForm
-from portal.members.registry.service import member_names
 from portal.members.seats.service import list_active_seats
 from portal.notifications.views import get_links_warning
 from portal.signoffs import tally
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
 from portal.signoffs.dto import DeadlineExtension, RollLine, RoundView
-from portal.signoffs.rounds.frame import has_schedule, list_changed_association_keys, list_issuer_ids
+from portal.signoffs.rounds.frame import has_schedule, list_changed_association_keys
 from portal.signoffs.rounds.signed_names import get_signed_roll
 from portal.signoffs.signed_works.entries import ReturnedList, list_returned
 from portal.signoffs.views.base import extensions_of
+from portal.signoffs.views.company_names import current_issuer_names
 from portal.signoffs.views.countersign import OfficerAction
 from portal.status.omissions import Omissions, get_omissions
 
@@ -87,7 +87,7 @@ def load_countersign_panel(act: Actor, view: RoundView, action: OfficerAction | 
         omissions=db.read(get_omissions, act, view, with_titles=has_schedule(view.frame))
         if review.contents
         else None,
-        issuer_names=_list_issuer_names(view) if review.contents and "issuers" in view.frame else (),
+        issuer_names=current_issuer_names(view) if review.contents and "issuers" in view.frame else (),
         returned_lists=db.fetch(list_returned, view, act.at),
         extensions=extensions_of(view.id),
         links_warning=get_links_warning() if act.may(Permission.round_open) else None,
@@ -110,9 +110,3 @@ def _load_text(act: Actor, view: RoundView) -> LetterText:
 def _list_own_unsigned(act: Actor, view: RoundView) -> list[RollLine]:
     unanswered = act.own_member_ids.difference(db.fetch(tally.current_signoffs, view.id, act.at))
     return [line for line in db.fetch(get_signed_roll, view.id) if line.member_id in unanswered]
-
-
-def _list_issuer_names(view: RoundView) -> list[Mapping[str, str]]:
-    issuer_ids = list_issuer_ids(view.frame)
-    names = db.fetch(member_names, issuer_ids)
-    return [names[member_id] for member_id in issuer_ids]
