@@ -78,13 +78,9 @@ from portal.web.layout import NavigationItem
 from portal.web.submissions import guard as submissions
 from portal.wiring.association import get_association_context
 from portal.wiring.base_template import add_base_page
-from portal.wiring.callbacks import (
-    create_hooks,
-    install_link_holders,
-    install_preflight,
-    install_withheld_search,
-)
+from portal.wiring.callbacks import install_callbacks, install_preflight
 from portal.wiring.current_user import load_user
+from portal.wiring.hooks import create_hooks
 from portal.wiring.mail import create_mailer
 from portal.worker import make_worker, make_workers
 from portal.works import views as works
@@ -159,8 +155,7 @@ def create_app(settings: Settings | None = None) -> Flask:
     }
     mailer.configure_mailer(create_mailer(installation))
     install_preflight(installation)
-    install_link_holders()
-    install_withheld_search()
+    install_callbacks()
     _init_request_handling(app)
     layout.init(app, settings)
     layout.NAVIGATION[:] = NAVIGATION

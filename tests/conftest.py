@@ -30,8 +30,8 @@ from portal.letters.installation import Installation
 from portal.models import load_models
 from portal.notifications import mailer
 from portal.notifications.delivery import InboxMailer
-from portal.signoffs.rounds import preflight
-from portal.wiring.callbacks import install_link_holders, install_preflight, install_withheld_search
+from portal.signoffs.rounds.preflight import check_planned_letter
+from portal.wiring.callbacks import install_callbacks, install_preflight
 from tests.letters.world import copy_app_keys, open_test_installation
 from tests.support.column_limits import add_column_limits
 from tests.support.network import no_network  # noqa: F401 - autouse: blocks network access
@@ -153,8 +153,7 @@ def reset_application_hooks(default_installation: Installation) -> Iterator[None
     That mailer would sign the next database's log with the application's key when it sends a receipt.
     """
     install_preflight(default_installation)
-    install_link_holders()
-    install_withheld_search()
+    install_callbacks()
     yield
     mailer.configure_mailer(None)
 
@@ -162,9 +161,9 @@ def reset_application_hooks(default_installation: Installation) -> Iterator[None
 @pytest.fixture(autouse=True)
 def restore_preflight() -> Iterator[None]:
     """Undo a test's change to the preflight, the only callback that is bound to an installation."""
-    before = preflight._preflight  # A module-scoped portal may have set its own.
+    before = check_planned_letter.function  # A module-scoped portal may have set its own.
     yield
-    preflight.configure_preflight(before)
+    check_planned_letter.function = before
 
 
 @pytest.fixture

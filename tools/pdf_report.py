@@ -28,6 +28,7 @@ from portal.drafting.imports.reader import import_file
 from portal.letters.dto import IssueView
 from portal.letters.verification import service as verification
 from portal.rehearsal.scenario import SEALING_DELAY
+from portal.wiring.callbacks import install_callbacks, skip_preflight
 from tests.support.programs import jars
 from tests.support.scenarios.issuer import Issuer, open_issuer
 
@@ -150,6 +151,8 @@ def main() -> int:
         parser.error("the folder has no PDFs")
     if args.keep and args.keep.exists():
         parser.error(f"{args.keep} already exists")
+    install_callbacks()
+    skip_preflight()
     class_path, outcomes = jars(), []
     with tempfile.TemporaryDirectory() as temporary, open_issuer(Path(temporary, "data")) as issuer:
         for upload in uploads:

@@ -12,9 +12,8 @@ from typing import Any, Self
 
 from sqlalchemy.orm import Session
 
-from portal.campaigns.choices import load_choices
 from portal.core.actor import Actor
-from portal.core.permissions import Permission
+from portal.core.callbacks import Callback
 from portal.identity.people.email_addresses import address_key
 from portal.members.company_emails import CompanyEmail, LinkRecipient, email_company
 from portal.members.dto import SeatView
@@ -38,35 +37,14 @@ class LinkHolder(LinkRecipient):
         return {reader.id: reader.build_secret(session, act) for reader in readers}
 
 
-LinkHolderFinder = Callable[[Session, str, Collection[str]], Sequence[LinkHolder]]
-_SignerFinder = Callable[[Session, Actor, str], str | None]
+list_link_holders = Callback[[Session, str, Collection[str]], Sequence[LinkHolder]]("list_link_holders")
+"""Given a campaign ID and member IDs, return their link holders, newest letter first. No access check."""
 
-_finder: LinkHolderFinder | None = None
-_signer_finder: _SignerFinder | None = None
+find_list_signer = Callback[[Session, Actor, str], str | None]("find_list_signer")
+"""Given a campaign ID, return whom a company's user must ask to change its signed list.
 
-
-def configure_link_holders(finder: LinkHolderFinder | None, signers: _SignerFinder | None = None) -> None:
-    """Install the implementations of `list_link_holders` and `find_list_signer` for this process."""
-    global _finder, _signer_finder
-    _finder, _signer_finder = finder, signers or _signer_finder
-
-
-def find_list_signer(session: Session, act: Actor, campaign_id: str) -> str | None:
-    """Return whom a company's user must ask to change its signed list, or None if they need not ask.
-
-    The name is empty if there is no signer. In a process without the application, any signature counts.
-    """
-    if _signer_finder:
-        return _signer_finder(session, act, campaign_id)
-    has_signed = load_choices(session, campaign_id, [act.member_id or ""])
-    return "" if has_signed and not act.may(Permission.signoff_place) else None
-
-
-def list_link_holders(
-    session: Session, campaign_id: str, member_ids: Collection[str]
-) -> Sequence[LinkHolder]:
-    """Return the members' link holders for the campaign's letters, newest letter first. No access check."""
-    return _finder(session, campaign_id, member_ids) if _finder else ()
+The result is None if they need not ask, and empty if there is no signer.
+"""
 
 
 def notify_people(

@@ -93,8 +93,11 @@ def rehearse(
     workspace = _prepare_rehearsal()
     from portal.letters.verification.service import NotCheckedError
     from portal.rehearsal import runner
+    from portal.wiring.callbacks import install_callbacks, skip_preflight
     from portal.worker import make_worker
 
+    install_callbacks()
+    skip_preflight()  # The rehearsal runs it itself, once the members have answered.
     try:
         with exit_on_error(), collect_rarely():
             is_genuine = runner.run_rehearsal(
@@ -130,6 +133,7 @@ def _prepare_rehearsal() -> Workspace:
         workspace = click.get_current_context().with_resource(schema.open_workspace())
         threading.Thread(target=preload_faces).start()
         importlib.import_module("portal.rehearsal.runner")
+        importlib.import_module("portal.wiring.callbacks")
         importlib.import_module("portal.worker")
         load_models()  # The migrations would, but they may run in a subprocess.
         gc.freeze()  # Otherwise the first collection would scan everything that was imported.

@@ -17,6 +17,7 @@ from pathlib import Path
 
 from portal.config.settings import ROOT
 from portal.models import load_models
+from portal.wiring.callbacks import install_callbacks, skip_preflight
 from tests.bench import table
 from tests.bench.measurement import Result
 from tools.datasets import TEST_DATA
@@ -75,6 +76,8 @@ def main() -> int:
 def _measure(name: str, options: argparse.Namespace) -> list[Result]:
     part = importlib.import_module(f"tests.bench.{name}")
     load_models()
+    install_callbacks()
+    skip_preflight()  # A part that creates the application gets it back.
     gc.freeze()  # As wsgi.py does.
     with tempfile.TemporaryDirectory(prefix="rensho-") as temporary:
         folder = Path(temporary)

@@ -201,7 +201,7 @@ def test_recipient_only_exhibit_is_for_signatories_and_those_being_asked(issued)
 
 
 def test_company_that_declined_gets_a_delivered_letter_only_once_it_is_published(issued, monkeypatch):
-    monkeypatch.setattr(readers, "_is_delivered", lambda _session, _issue_id: True)
+    monkeypatch.setattr(readers, "is_delivered", lambda _session, _issue_id: True)
     decline(issued)
 
     def can_download(member):

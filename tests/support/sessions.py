@@ -16,7 +16,7 @@ from portal.identity.mfa import totp
 from portal.identity.models import Person, Totp
 from portal.identity.sessions import SessionGrant, open_session
 from portal.web.hooks import EXTENSION_KEY
-from portal.wiring.callbacks import create_hooks
+from portal.wiring.hooks import create_hooks
 
 
 def two_factors(at: datetime) -> tuple[Factor, Factor]:

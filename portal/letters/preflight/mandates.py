@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
+from portal.core.callbacks import Callback
 from portal.core.i18n.messages import msg
 from portal.document.inline import to_plain_text
 from portal.letters.preflight.findings import Finding
@@ -21,21 +22,15 @@ _DENIAL: Final = re.compile(
 )
 """The clauses and consents of earlier releases, which follow-ups copy and open rounds have frozen."""
 
-_MandateQuery = Callable[[Session, str], set[str]]
-_list_mandating_members: _MandateQuery | None = None
-
-
-def configure_mandate_query(query: _MandateQuery | None) -> None:
-    """Install a higher layer's query for the IDs of the members with a mandate, by campaign ID."""
-    global _list_mandating_members  # noqa: PLW0603 - set at startup, like the mailer
-    _list_mandating_members = query
+list_mandating_members = Callback[[Session, str], set[str]]("list_mandating_members")
+"""Given a campaign ID, return the IDs of the members with a mandate."""
 
 
 def check_mandates(session: Session, full: Mapping[str, Any], campaign_id: str) -> Iterator[Finding]:
     """Report each denial that is false for a signatory. A supplement's text cannot change, so is exempt."""
     findings = list(_iter_denials(full))
-    if findings and _list_mandating_members:
-        member_ids = _list_mandating_members(session, campaign_id)
+    if findings:
+        member_ids = list_mandating_members(session, campaign_id)
         if any(entry["member"] in member_ids for entry in full["signatories"]["named"]):
             yield from findings
 

@@ -2,23 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 
 from sqlalchemy.orm import Session
 
 from portal.campaigns.declines import has_declined
+from portal.core.callbacks import Callback
 from portal.drafting import service as drafting
 from portal.letters.models import Issue
 from portal.letters.register import queries
 from portal.letters.register.signatures import list_signatures
 
-_is_delivered: Callable[[Session, str], bool] | None = None
-
-
-def configure_delivery_check(check: Callable[[Session, str], bool] | None) -> None:
-    """Install a higher layer's query by issue id. Without it, no letter counts as delivered."""
-    global _is_delivered  # noqa: PLW0603 - set at startup, like the mailer
-    _is_delivered = check
+is_delivered = Callback[[Session, str], bool]("is_delivered")
+"""Given an issue ID, return True if the letter was sent to a recipient."""
 
 
 def is_withheld_from(session: Session, issue_id: str, member_ids: Iterable[str]) -> bool:
@@ -29,11 +25,7 @@ def is_withheld_from(session: Session, issue_id: str, member_ids: Iterable[str])
     issue, ids = session.get_one(Issue, issue_id), tuple(member_ids)
     if issue.published_at is not None:
         return False
-    if (
-        _is_delivered
-        and _is_delivered(session, issue_id)
-        and not has_declined(session, issue.campaign_id, ids)
-    ):
+    if is_delivered(session, issue_id) and not has_declined(session, issue.campaign_id, ids):
         return False
     return list_signatory_ids(session, issue).isdisjoint(ids)
 

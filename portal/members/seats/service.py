@@ -7,7 +7,7 @@ disabled.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -17,6 +17,7 @@ from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, require_permission, step_up_binding, step_up_binding_with_input
 from portal.core.assurance import Assurance
+from portal.core.callbacks import Callback
 from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
@@ -49,13 +50,8 @@ _BATCH_SIZE: Final = 5_000
 _BASIS_COLUMNS: Final = ("kind", "basis", "document_date", "valid_until")
 _IS_ACTIVE: Final = Seat.ended_at.is_(None)
 
-_revoke_requests: Callable[[Session, Actor, SeatView], None] | None = None
-
-
-def configure_request_revocation(revoke: Callable[[Session, Actor, SeatView], None] | None) -> None:
-    """Install the function that ends a removed user's signature requests, for this process."""
-    global _revoke_requests  # noqa: PLW0603 - set at startup, like the mailer
-    _revoke_requests = revoke
+revoke_user_requests = Callback[[Session, Actor, SeatView], None]("revoke_user_requests")
+"""End a removed user's signature requests."""
 
 
 def seat_views(session: Session, rows: Iterable[Seat]) -> tuple[SeatView, ...]:
@@ -479,8 +475,7 @@ def record_departure(session: Session, act: Actor, row: Seat, *other_emails: str
     session.execute(sa.delete(Colleague).filter_by(member_id=member.id).where(Colleague.email_key.in_(keys)))
     if address_key(member.contact_email) in keys:
         dismiss_signer(session, member.id, member.contact_email)
-    if _revoke_requests is not None:
-        _revoke_requests(session, act, seat)
+    revoke_user_requests(session, act, seat)
 
 
 def lock_managed_seat(session: Session, act: Actor, permission: Permission, seat_id: str, about: str) -> Seat:

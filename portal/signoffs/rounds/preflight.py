@@ -5,13 +5,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
+from portal.core.callbacks import Callback
 from portal.document.document import Document
 from portal.drafting.readiness.context import CheckResult
 from portal.drafting.service import LetterView, load_revision
@@ -30,20 +31,10 @@ class PlannedLetter:
     frame: Mapping[str, Any]
 
 
-Preflight = Callable[[Session, Actor, PlannedLetter], tuple[CheckResult, ...]]
-
-_preflight: Preflight | None = None
-
-
-def configure_preflight(preflight: Preflight | None) -> None:
-    """Install the check for this process. Without one, a letter is checked only when it is issued."""
-    global _preflight  # noqa: PLW0603 - set at startup, like the mailer
-    _preflight = preflight
-
-
-def check_planned_letter(session: Session, act: Actor, planned: PlannedLetter) -> tuple[CheckResult, ...]:
-    """Return the warnings and obstacles that issuing the letter would report."""
-    return _preflight(session, act, planned) if _preflight else ()
+check_planned_letter = Callback[[Session, Actor, PlannedLetter], tuple[CheckResult, ...]](
+    "check_planned_letter"
+)
+"""Return the warnings and obstacles that issuing the letter would report."""
 
 
 def check_latest_revision(

@@ -13,7 +13,7 @@ from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.models import Issue
 from portal.members.models import Association, Member
-from portal.signoffs.rounds.preflight import configure_preflight
+from portal.wiring.callbacks import skip_preflight
 from tests.signoffs.scenario import DUE
 from tests.support.letters.images import make_png
 from tests.support.letters.mentions import mention
@@ -67,7 +67,7 @@ def test_an_address_that_is_too_tall_stops_the_vote_and_links_to_the_settings(po
 
 @pytest.mark.integration
 def test_layout_error_blocks_issuing_if_the_round_opened_without_preflight(portal):
-    configure_preflight(None)
+    skip_preflight()
     portal.update(Association, 1, address=TALL_ADDRESS)
     portal.carry()
     path = f"/rounds/{portal.scenario.round.id}"
