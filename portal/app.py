@@ -44,6 +44,7 @@ from portal.letters import views as letters
 from portal.letters.installation import Installation, open_installation
 from portal.letters.seal.signer import SealKeyError
 from portal.members import views as members
+from portal.members.views.association import get_association_context
 from portal.notifications import mailer
 from portal.notifications import views as notifications
 from portal.ops.backup.views import restore
@@ -76,7 +77,6 @@ from portal.web.jinja.filters import finalize
 from portal.web.kept_files import restore_files
 from portal.web.layout import NavigationItem
 from portal.web.submissions import guard as submissions
-from portal.wiring.association import get_association_context
 from portal.wiring.base_template import add_base_page
 from portal.wiring.callbacks import install_callbacks, install_preflight
 from portal.wiring.current_user import load_user

@@ -14,6 +14,7 @@ from portal.identity.sso.presets import supports_reauthentication
 from portal.letters.installation import Installation
 from portal.letters.preflight import service as preflight
 from portal.members.invitations.answers import SsoRegistryAdapter
+from portal.members.views.association import get_default_calendar, get_default_time_zone, uses_japanese
 from portal.notifications.failures.resend import ResendPolicy
 from portal.ops import mailbox
 from portal.ops.settings import mail_check
@@ -21,7 +22,6 @@ from portal.ops.settings import service as stored_settings
 from portal.privacy.purge import read_retention_period
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.web.hooks import Hooks
-from portal.wiring.association import get_default_calendar, get_default_time_zone, uses_japanese
 from portal.wiring.current_user import (
     can_see,
     find_seat_names,
@@ -58,7 +58,7 @@ def create_hooks(installation: Installation) -> Hooks:
         save_language=save_language,
         get_default_calendar=get_default_calendar,
         uses_japanese=uses_japanese,
-        get_default_time_zone=partial(get_default_time_zone, installation.settings),
+        get_default_time_zone=get_default_time_zone,
         read_retention_period=read_retention_period,
         list_missing_exhibits=list_missing_exhibits,
         load_letter_outcome=load_letter_outcome,

@@ -17,7 +17,7 @@ from portal.correspondence.dto import Attachment, DeliveryView, ResponseView
 from portal.correspondence.labels import DELIVERY_LABELS
 from portal.correspondence.models import DeliveryState, InquiryState
 from portal.letters.register.queries import get_issue_row
-from portal.web.hooks import get_hooks
+from portal.members.views.association import get_default_time_zone
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.parameters import get_upload_name
@@ -46,7 +46,7 @@ STATE_LABELS = {
 
 def get_association_date() -> date:
     """Return the current date in the association's time zone."""
-    return datetime.now(ZoneInfo(get_hooks().get_default_time_zone())).date()
+    return datetime.now(ZoneInfo(get_default_time_zone())).date()
 
 
 def form_time_to_utc(local: datetime | None) -> datetime:

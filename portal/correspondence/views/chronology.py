@@ -25,9 +25,9 @@ from portal.correspondence.views.base import (
     store_upload,
 )
 from portal.correspondence.visibility import get_member_access, set_member_access
+from portal.members.views.association import get_default_time_zone
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.hooks import get_hooks
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect
 
@@ -49,7 +49,7 @@ def _describe_file_sharing(campaign_id: str) -> LazyMessage:
 @route(bp, "/campaigns/<campaign_id>/correspondence", Permission.correspondence_read)
 def index(campaign_id: str) -> ResponseReturnValue:
     """Show a campaign's letters, deliveries, demands, chronology and inquiries."""
-    zone = get_hooks().get_default_time_zone()
+    zone = get_default_time_zone()
     case = db.read(chronology.get_chronology, current_actor(), campaign_id=campaign_id, zone=zone)
     return render_template(
         "correspondence/index.html",

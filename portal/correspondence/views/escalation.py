@@ -21,11 +21,11 @@ from portal.correspondence.views.base import bp, get_association_date
 from portal.correspondence.visibility import has_signer_link, may_pursue_case
 from portal.drafting.docx import writer
 from portal.letters.preflight.publication import find_later_withholding
+from portal.members.views.association import get_default_time_zone
 from portal.signoffs.requests.scope import is_in_scope
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import FormRedisplay, submit_form
-from portal.web.hooks import get_hooks
 from portal.web.responses import flash_and_redirect, flash_problem, make_download_response
 
 
@@ -64,7 +64,7 @@ def prepared(issue_id: str, purpose: str) -> ResponseReturnValue:
             issue_id=issue_id,
             purpose=purpose,
             today=get_association_date(),
-            zone=get_hooks().get_default_time_zone(),
+            zone=get_default_time_zone(),
         )
     except Conflict as error:
         flash_problem(error.sentence)
@@ -93,7 +93,7 @@ def keep_omitted(issue_id: str, purpose: str) -> ResponseReturnValue:
         issue_id=issue_id,
         purpose=purpose,
         today=get_association_date(),
-        zone=get_hooks().get_default_time_zone(),
+        zone=get_default_time_zone(),
         keep=True,
     )
     return redirect(url_for(".prepared", issue_id=issue_id, purpose=purpose), 303)
@@ -116,7 +116,7 @@ def follow_up(issue_id: str) -> ResponseReturnValue:
             issue_id=issue_id,
             deadline=form.deadline.data,
             today=get_association_date(),
-            zone=get_hooks().get_default_time_zone(),
+            zone=get_default_time_zone(),
         ),
     )
     if isinstance(result, FormRedisplay):

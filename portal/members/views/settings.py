@@ -34,12 +34,12 @@ from portal.members.setup.officers import (
     get_self_appointment_error,
 )
 from portal.members.setup.settings import ASSURANCE_BINDING, change_assurance
+from portal.members.views.association import get_default_time_zone
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_recovery import preserve_fields
 from portal.web.forms import Form
-from portal.web.hooks import get_hooks
 from portal.web.installation import current_settings
 from portal.web.responses import flash_and_redirect
 
@@ -63,7 +63,7 @@ def edit_association() -> ResponseReturnValue:
     """Enter or change the association's details."""
     association = db.read(find_association, current_actor())
     form = AssociationDetailsForm.from_view(association)
-    zone = get_hooks().get_default_time_zone()
+    zone = get_default_time_zone()
     if request.method == "GET":
         form.timezone.data = zone
 

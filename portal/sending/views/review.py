@@ -32,6 +32,7 @@ from portal.drafting.tracked_requests import NumberedRequest, list_requests
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
 from portal.members.registry.ordering import list_member_ids
 from portal.members.registry.service import get_default_country
+from portal.members.views.association import get_default_time_zone
 from portal.members.views.contacts import decide_name
 from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
@@ -291,7 +292,7 @@ def _read_rule(form: ReviewForm, letter_review: Review) -> RuleEditorState:
 
 
 def _get_today(act: Actor) -> date:
-    return act.at.astimezone(ZoneInfo(get_hooks().get_default_time_zone())).date()
+    return act.at.astimezone(ZoneInfo(get_default_time_zone())).date()
 
 
 def _read_requests(act: Actor, form: ReviewForm, letter_review: Review) -> list[NumberedRequest]:

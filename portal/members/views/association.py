@@ -8,12 +8,12 @@ from typing import Any, cast
 from flask import g
 
 from portal import db
-from portal.config.settings import Settings
 from portal.core.actor import system_actor
 from portal.core.assurance import Assurance
 from portal.members.dto import AssociationView
 from portal.members.registry.service import find_association
 from portal.members.setup.settings import resolve_time_zone
+from portal.web.installation import current_settings
 
 
 def _get_association() -> AssociationView | None:
@@ -45,6 +45,6 @@ def get_default_calendar() -> str:
     return association.calendar if association else "western"
 
 
-def get_default_time_zone(settings: Settings) -> str:
+def get_default_time_zone() -> str:
     """Return the association's time zone, which applies when the user has not chosen one."""
-    return resolve_time_zone(_get_association(), settings)
+    return resolve_time_zone(_get_association(), current_settings())
