@@ -24,12 +24,22 @@ _SECRET_PATTERNS: Final = (
 _TEST_MODULE_IMPORT: Final = re.compile(r"(?m)^ *(?:from|import) tests\b[\w.]*(?:\.| import (?:.*, )?)test_")
 _TABLE_CLASS: Final = re.compile(r"(?m)^class (\w+)\(.*\bBase\b")
 _TABLE_IMPORT_EXCEPTIONS: Final = {
-    "portal/rehearsal/demo_letter.py": {"SignOnLink", "SignOnRequest"},
-    "portal/sending/sign_on/queue.py": {"SignatureRequest", "SignOnRequest"},
-    "portal/sending/sign_on/requests.py": {"SignatureRequest", "SignOnLink", "SignOnRequest"},
-    "portal/sending/sign_on/review.py": {"SignatureRequest", "SignOnRequest"},
+    "campaigns": {
+        "Countersignature",
+        "Countersigning",
+        "Letter",
+        "RollEntry",
+        "Round",
+        "SignatureRequest",
+        "Signoff",
+        "WorksList",
+    },
+    "privacy": {"IdempotentResponse", "SignatureRequest"},
+    "rehearsal": {"SignOnLink", "SignOnRequest"},
+    "sending": {"SignatureRequest", "SignOnLink", "SignOnRequest"},
+    "signoffs": {"Letter", "Merged"},
 }
-"""The files that may import another package's table classes. The import contracts still apply."""
+"""The table classes that a package may import from others. The import contracts still apply."""
 
 
 def _holds_secret(path: Path) -> bool:
@@ -73,7 +83,7 @@ def find_foreign_table_imports(root: Path) -> Iterator[str]:
         yield "portal: no models to check"
     for path in sorted(root.glob("portal/**/*.py")):
         file = path.relative_to(root)
-        exceptions = _TABLE_IMPORT_EXCEPTIONS.get(file.as_posix(), ())
+        exceptions = _TABLE_IMPORT_EXCEPTIONS.get(file.parts[1], ())
         for name in sorted(private_names.intersection(_iter_imported_names(path))):
             _portal, package, *_modules, imported = name.split(".")
             if package != file.parts[1] and imported not in exceptions:

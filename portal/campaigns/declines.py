@@ -14,15 +14,13 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns.signing_rounds import LETTERS, ROUNDS, SIGNOFFS
-from portal.db import Id
+from portal.drafting.models import Letter
 from portal.members.member_merge import map_merged_ids
+from portal.signoffs.models import APPROVALS, Decision, RollEntry, Round, RoundState, Signoff
+from portal.signoffs.requests.models import SignatureRequest
 
-# These tables belong to higher layers, whose models cannot be imported here. They are only read.
-_ROLL: Final = sa.table("roll_entry", sa.column("round_id", Id), sa.column("member_id", Id))
-_REQUESTS: Final = sa.table("signature_request", sa.column("letter_id", Id), sa.column("member_id", Id))
-_CASE_ROUNDS: Final = ROUNDS.join(LETTERS, LETTERS.c.id == ROUNDS.c.letter_id)
-_IS_ROLL_OF_ROUND: Final = _ROLL.c.round_id == ROUNDS.c.id
+_CASE_ROUNDS: Final = sa.join(Round, Letter, Letter.id == Round.letter_id)
+_IS_ROLL_OF_ROUND: Final = RollEntry.round_id == Round.id
 
 
 def has_declined(session: Session, campaign_id: str, member_ids: Collection[str]) -> bool:
@@ -55,10 +53,10 @@ def is_hidden_from(
         return True
     if is_public or not (declined_at or any(row.frozen_at for row in rounds)):
         return False
-    has_signed = any(
-        row.decision.startswith("approve") for row in _list_answers(session, campaign_id, ids)[:1]
+    has_signed = any(row.decision in APPROVALS for row in _list_answers(session, campaign_id, ids)[:1])
+    return not has_signed and not any(
+        row.state == RoundState.open and changed_at <= row.opened_at for row in asked
     )
-    return not has_signed and not any(row.state == "open" and changed_at <= row.opened_at for row in asked)
 
 
 @db.cached_query
@@ -69,10 +67,11 @@ def list_excluded_members(session: Session, campaign_id: str, letter_number: int
     """
     if letter_number == 1:
         return frozenset()
-    in_case = LETTERS.c.campaign_id == campaign_id
-    letters = {row.number: row for row in session.execute(sa.select(LETTERS).where(in_case))}
+    in_case = Letter.campaign_id == campaign_id
+    case_letters = sa.select(Letter.id, Letter.number, Letter.supplements).where(in_case)
+    letters = {row.number: row for row in session.execute(case_letters)}
     letter = original = letters[letter_number]
-    query = sa.select(ROUNDS.c.id, ROUNDS.c.frozen_at, LETTERS.c.number).select_from(_CASE_ROUNDS)
+    query = sa.select(Round.id, Round.frozen_at, Letter.number).select_from(_CASE_ROUNDS)
     rounds = {row.id: row for row in session.execute(query.where(in_case))}
     if letter.supplements:
         original = letters[rounds[letter.supplements["round_id"]].number]
@@ -88,17 +87,19 @@ def list_declined_members(session: Session, campaign_id: str) -> frozenset[str]:
     merged = map_merged_ids(session)
     answers = reversed(
         session.execute(
-            _select_answers().where(LETTERS.c.campaign_id == campaign_id, SIGNOFFS.c.decision != "withdraw")
+            _select_answers().where(Letter.campaign_id == campaign_id, Signoff.decision != Decision.withdraw)
         ).all()
     )
     decisions = {merged.get(answer.member_id, answer.member_id): answer.decision for answer in answers}
-    return frozenset(key for key, decision in decisions.items() if decision == "decline")
+    return frozenset(key for key, decision in decisions.items() if decision == Decision.decline)
 
 
 def _find_decline_time(session: Session, campaign_id: str, member_ids: tuple[str, ...]) -> datetime | None:
-    answers = (row for row in _list_answers(session, campaign_id, member_ids) if row.decision != "withdraw")
+    answers = (
+        row for row in _list_answers(session, campaign_id, member_ids) if row.decision != Decision.withdraw
+    )
     last = next(answers, None)
-    return last.at if last and last.decision == "decline" else None
+    return last.at if last and last.decision == Decision.decline else None
 
 
 def _find_drop_time(session: Session, campaign_id: str, member_ids: tuple[str, ...]) -> datetime | None:
@@ -117,33 +118,33 @@ def _find_drop_time(session: Session, campaign_id: str, member_ids: tuple[str, .
 
 @db.batched_query("campaign_id")
 def _list_drops() -> sa.Select[Any]:
-    return sa.select(LETTERS.c.campaign_id, LETTERS.c.dropped)
+    return sa.select(Letter.campaign_id, Letter.dropped)
 
 
 @db.batched_query("campaign_id")
 def _list_answers(member_ids: tuple[str, ...]) -> sa.Select[Any]:
-    return _select_answers().where(SIGNOFFS.c.member_id.in_(member_ids))
+    return _select_answers().where(Signoff.member_id.in_(member_ids))
 
 
 @db.cached_query
 def _list_rounds(session: Session, campaign_id: str, member_ids: tuple[str, ...]) -> Sequence[Any]:
-    is_on_roll = sa.exists().where(_IS_ROLL_OF_ROUND, _ROLL.c.member_id.in_(member_ids)).label("is_on_roll")
-    query = sa.select(ROUNDS.c.opened_at, ROUNDS.c.frozen_at, ROUNDS.c.state, is_on_roll)
-    return session.execute(query.select_from(_CASE_ROUNDS).where(LETTERS.c.campaign_id == campaign_id)).all()
+    is_on_roll = sa.exists().where(_IS_ROLL_OF_ROUND, RollEntry.member_id.in_(member_ids)).label("is_on_roll")
+    query = sa.select(Round.opened_at, Round.frozen_at, Round.state, is_on_roll)
+    return session.execute(query.select_from(_CASE_ROUNDS).where(Letter.campaign_id == campaign_id)).all()
 
 
 def _select_answers() -> sa.Select[Any]:
     """Select answers and withdrawals with their cases, newest first."""
     return (
-        sa.select(SIGNOFFS.c.member_id, SIGNOFFS.c.decision, SIGNOFFS.c.at, LETTERS.c.campaign_id)
-        .select_from(_CASE_ROUNDS.join(SIGNOFFS, SIGNOFFS.c.round_id == ROUNDS.c.id))
-        .order_by(SIGNOFFS.c.at.desc(), SIGNOFFS.c.id.desc())
+        sa.select(Signoff.member_id, Signoff.decision, Signoff.at, Letter.campaign_id)
+        .select_from(_CASE_ROUNDS.join(Signoff, Signoff.round_id == Round.id))
+        .order_by(Signoff.at.desc(), Signoff.id.desc())
     )
 
 
 def _select_asked(letter_ids: Collection[str]) -> sa.CompoundSelect[Any]:
     """Select the members that were asked to sign these letters, or by personal link to comment on them."""
     return sa.union(
-        sa.select(_ROLL.c.member_id).where(_IS_ROLL_OF_ROUND, ROUNDS.c.letter_id.in_(letter_ids)),
-        sa.select(_REQUESTS.c.member_id).where(_REQUESTS.c.letter_id.in_(letter_ids)),
+        sa.select(RollEntry.member_id).where(_IS_ROLL_OF_ROUND, Round.letter_id.in_(letter_ids)),
+        sa.select(SignatureRequest.member_id).where(SignatureRequest.letter_id.in_(letter_ids)),
     )

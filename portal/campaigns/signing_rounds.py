@@ -14,41 +14,22 @@ from portal.campaigns.models import Campaign
 from portal.core.assurance import Assurance
 from portal.core.letter import layouts
 from portal.core.letter.layouts import prints_lists_as_signed
-from portal.db import Id, Instant, Json
+from portal.drafting.models import Letter
+from portal.signoffs.models import (
+    APPROVALS,
+    Countersignature,
+    Countersigning,
+    CountersigningState,
+    Round,
+    RoundState,
+    Signoff,
+)
 
-# These tables belong to higher layers, whose models cannot be imported here. They are only read.
-LETTERS: Final = sa.table(
-    "letter",
-    sa.column("id", Id),
-    sa.column("campaign_id", Id),
-    sa.column("number"),
-    sa.column("supplements", Json),
-    sa.column("dropped", Json),
-    sa.column("abandoned_at", Instant),
-)
-ROUNDS: Final = sa.table(
-    "round",
-    sa.column("id", Id),
-    sa.column("letter_id", Id),
-    sa.column("number"),
-    sa.column("state"),
-    sa.column("frame", Json),
-    sa.column("opened_at", Instant),
-    sa.column("frozen_at", Instant),
-)
-SIGNOFFS: Final = sa.table(
-    "signoff",
-    sa.column("id", Id),
-    sa.column("round_id", Id),
-    sa.column("member_id", Id),
-    sa.column("decision"),
-    sa.column("submission_id", Id),
-    sa.column("at", Instant),
-)
-_COUNTERSIGNINGS: Final = sa.table("countersigning", sa.column("round_id", Id), sa.column("state"))
-_COUNTERSIGNATURES: Final = sa.table("countersignature", sa.column("round_id", Id))
+IS_LETTER_ISSUED: Final = sa.exists().where(Round.letter_id == Letter.id, Round.frozen_at.is_not(None))
+"""The condition that a round of the letter was frozen for issuing."""
+_IS_OPEN_OR_CARRIED: Final = Round.state.in_((RoundState.open, RoundState.carried))
 _IS_SENT_BACK: Final = sa.exists().where(
-    _COUNTERSIGNINGS.c.round_id == ROUNDS.c.id, _COUNTERSIGNINGS.c.state == "refused"
+    Countersigning.round_id == Round.id, Countersigning.state == CountersigningState.refused
 )
 
 
@@ -58,9 +39,9 @@ def has_live_round(session: Session, campaign_id: str) -> bool:
     An issued letter counts, because supplements reuse its frame. The caller locks the campaign.
     """
     is_live = sa.exists().where(
-        LETTERS.c.campaign_id == campaign_id,
-        ROUNDS.c.letter_id == LETTERS.c.id,
-        ROUNDS.c.state.in_(("open", "carried")),
+        Letter.campaign_id == campaign_id,
+        Round.letter_id == Letter.id,
+        _IS_OPEN_OR_CARRIED,
         ~_IS_SENT_BACK,
     )
     return bool(session.scalar(sa.select(is_live)))
@@ -68,8 +49,8 @@ def has_live_round(session: Session, campaign_id: str) -> bool:
 
 def has_issued_letter(session: Session, campaign_id: str) -> bool:
     """Return True if a round of the campaign was frozen for issuing."""
-    in_case = LETTERS.c.campaign_id == campaign_id, ROUNDS.c.letter_id == LETTERS.c.id
-    return bool(session.scalar(sa.select(sa.exists().where(*in_case, ROUNDS.c.frozen_at.is_not(None)))))
+    in_case = Letter.campaign_id == campaign_id, Round.letter_id == Letter.id
+    return bool(session.scalar(sa.select(sa.exists().where(*in_case, Round.frozen_at.is_not(None)))))
 
 
 def list_shortenable_round_ids(session: Session, campaign_id: str, member_id: str) -> list[str]:
@@ -83,14 +64,14 @@ def list_shortenable_round_ids(session: Session, campaign_id: str, member_id: st
 
 
 def _list_pending_rounds(session: Session, campaign_id: str, member_id: str) -> list[Any]:
-    is_countersigned = sa.exists().where(_COUNTERSIGNATURES.c.round_id == ROUNDS.c.id)
-    query = sa.select(ROUNDS.c.id, ROUNDS.c.frame, is_countersigned.label("is_countersigned")).where(
-        ROUNDS.c.letter_id.in_(_select_signed_letters(campaign_id, member_id)),
-        ROUNDS.c.state.in_(("open", "carried")),
-        ROUNDS.c.frozen_at.is_(None),
+    is_countersigned = sa.exists().where(Countersignature.round_id == Round.id)
+    query = sa.select(Round.id, Round.frame, is_countersigned.label("is_countersigned")).where(
+        Round.letter_id.in_(_select_signed_letters(campaign_id, member_id)),
+        _IS_OPEN_OR_CARRIED,
+        Round.frozen_at.is_(None),
         ~_IS_SENT_BACK,
     )
-    return list(session.execute(query.order_by(ROUNDS.c.id)))
+    return list(session.execute(query.order_by(Round.id)))
 
 
 def _select_signed_letters(campaign_id: str, member_id: str) -> sa.Select[Any]:
@@ -99,11 +80,11 @@ def _select_signed_letters(campaign_id: str, member_id: str) -> sa.Select[Any]:
 
 def select_signed_lists(campaign_id: str) -> sa.Select[Any]:
     """Select the ID of each works submission that was signed in the campaign."""
-    return sa.select(SIGNOFFS.c.submission_id).where(
-        LETTERS.c.campaign_id == campaign_id,
-        ROUNDS.c.letter_id == LETTERS.c.id,
-        SIGNOFFS.c.round_id == ROUNDS.c.id,
-        SIGNOFFS.c.decision.in_(("approve", "approve_with_reservation")),
+    return sa.select(Signoff.submission_id).where(
+        Letter.campaign_id == campaign_id,
+        Round.letter_id == Letter.id,
+        Signoff.round_id == Round.id,
+        Signoff.decision.in_(APPROVALS),
     )
 
 
@@ -112,9 +93,9 @@ def can_list_reach_letter(session: Session, campaign_id: str, member_id: str) ->
 
     A supplement prints only the lists of its own signatories.
     """
-    in_case = sa.select(LETTERS.c.id).filter_by(campaign_id=campaign_id, abandoned_at=None)
-    is_issued = sa.exists().where(ROUNDS.c.letter_id == LETTERS.c.id, ROUNDS.c.frozen_at.is_not(None))
-    letters = session.execute(in_case.add_columns(LETTERS.c.supplements, is_issued.label("is_issued"))).all()
+    in_case = sa.select(Letter.id).filter_by(campaign_id=campaign_id, abandoned_at=None)
+    is_issued = IS_LETTER_ISSUED.label("is_issued")
+    letters = session.execute(in_case.add_columns(Letter.supplements, is_issued)).all()
     issued = {letter.id for letter in letters if letter.is_issued}
     if not issued:
         return True
@@ -128,9 +109,9 @@ def can_list_reach_letter(session: Session, campaign_id: str, member_id: str) ->
 
 def omits_disputed_works(session: Session, campaign_id: str) -> bool:
     """Return True if a letter awaits signatures or issue under the earlier rule, which omits open claims."""
-    in_case = LETTERS.c.campaign_id == campaign_id, ROUNDS.c.letter_id == LETTERS.c.id
-    is_pending = ROUNDS.c.state.in_(("open", "carried")), ROUNDS.c.frozen_at.is_(None), ~_IS_SENT_BACK
-    frames = session.scalars(sa.select(ROUNDS.c.frame).where(*in_case, *is_pending)).all()
+    in_case = Letter.campaign_id == campaign_id, Round.letter_id == Letter.id
+    is_pending = _IS_OPEN_OR_CARRIED, Round.frozen_at.is_(None), ~_IS_SENT_BACK
+    frames = session.scalars(sa.select(Round.frame).where(*in_case, *is_pending)).all()
     return not all(map(prints_lists_as_signed, frames))
 
 
@@ -157,8 +138,8 @@ def list_public_exhibits(session: Session, campaign_id: str) -> list[Any]:
 
 @db.prepared_query
 def _query_frames(campaign_id: str) -> sa.Executable:
-    return sa.select(ROUNDS.c.frame, ROUNDS.c.frozen_at).where(
-        LETTERS.c.campaign_id == campaign_id, ROUNDS.c.letter_id == LETTERS.c.id
+    return sa.select(Round.frame, Round.frozen_at).where(
+        Letter.campaign_id == campaign_id, Round.letter_id == Letter.id
     )
 
 
@@ -167,13 +148,13 @@ def is_numbered(session: Session, letter_id: str) -> bool:
 
     The caller must check access.
     """
-    is_current = sa.and_(ROUNDS.c.letter_id == LETTERS.c.id, ROUNDS.c.state.in_(("open", "carried")))
+    is_current = sa.and_(Round.letter_id == Letter.id, _IS_OPEN_OR_CARRIED)
     stored, frame = session.execute(
-        sa.select(Campaign.letter_options, ROUNDS.c.frame)
-        .join_from(Campaign, LETTERS, LETTERS.c.campaign_id == Campaign.id)
-        .outerjoin(ROUNDS, is_current)
-        .where(LETTERS.c.id == letter_id)
-        .order_by(ROUNDS.c.number.desc())
+        sa.select(Campaign.letter_options, Round.frame)
+        .join_from(Campaign, Letter, Letter.campaign_id == Campaign.id)
+        .outerjoin(Round, is_current)
+        .where(Letter.id == letter_id)
+        .order_by(Round.number.desc())
         .limit(1)
     ).one()
     return load_letter_options(stored if frame is None else frame.get("presentation")).numbered

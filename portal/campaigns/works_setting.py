@@ -11,12 +11,9 @@ from portal.campaigns.models import Campaign
 from portal.campaigns.signing_rounds import has_live_round
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
-from portal.db import Id
+from portal.works.models import WorksList
 
 NO_WORKS_MESSAGE: Final = msg("Works lists are not collected for this letter.")
-
-# This table belongs to a higher layer, whose models cannot be imported here. It is only read.
-_LISTS: Final = sa.table("works_list", sa.column("campaign_id", Id))
 
 
 def require_collects_works(session: Session, campaign_id: str) -> None:
@@ -32,7 +29,7 @@ def check_setting_can_change(session: Session, campaign_id: str) -> None:
             "You cannot change “Collect works lists” while the letter is out for signature or after it "
             "has been approved. Cancel signing or start a new letter."
         )
-    elif session.scalar(sa.select(sa.exists().where(_LISTS.c.campaign_id == campaign_id))):
+    elif session.scalar(sa.select(sa.exists().where(WorksList.campaign_id == campaign_id))):
         message = msg(
             "You cannot turn off “Collect works lists” because a member has started a list. Start a new "
             "letter instead."

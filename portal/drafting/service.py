@@ -15,7 +15,7 @@ from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import list_excluded_members
 from portal.campaigns.participation import has_joined
-from portal.campaigns.signing_rounds import ROUNDS
+from portal.campaigns.signing_rounds import IS_LETTER_ISSUED
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
@@ -491,7 +491,7 @@ def _to_summary(letter_id: str, row: Any) -> RevisionSummary:
 def _select_summaries() -> sa.Select[*tuple[Any, ...]]:
     subject = sa.func.coalesce(Revision.subject, db.json_field(Revision.document, "subject"))
     # Voiding a reference number unfreezes its round.
-    is_issued = sa.exists().where(ROUNDS.c.letter_id == Letter.id, ROUNDS.c.frozen_at.is_not(None))
+    is_issued = IS_LETTER_ISSUED.label("is_issued")
     query = sa.select(
         Revision.id,
         Revision.number,
@@ -502,7 +502,7 @@ def _select_summaries() -> sa.Select[*tuple[Any, ...]]:
         Revision.published_at,
         Letter.campaign_id,
         Letter.abandoned_at,
-        is_issued.label("is_issued"),
+        is_issued,
         Revision.letter_id,
     )
     return query.where(Letter.id == Revision.letter_id).order_by(Revision.number.desc())

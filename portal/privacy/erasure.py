@@ -14,6 +14,7 @@ from functools import cached_property
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.api.models import IdempotentResponse
 from portal.audit import log
 from portal.campaigns.privacy import erase_reply_contacts
 from portal.core.actor import Actor, require_permission, step_up_binding
@@ -44,6 +45,7 @@ from portal.sending.privacy import (
     list_member_contacts,
     list_planned_people,
 )
+from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.privacy import (
     ERASED_DOMAIN,
     RequestedPerson,
@@ -135,8 +137,7 @@ def list_sign_on_signatures(session: Session, person: PersonView) -> list[str]:
 
 def _has_accepted_sign_on(session: Session, person: PersonView) -> bool:
     """Return True if a receipt says that the person accepted it, under their current or an earlier name."""
-    rows = Base.metadata.tables["signature_request"]
-    sent = set(session.scalars(sa.select(rows.c.id).where(rows.c.sent_by == person.id)))
+    sent = set(session.scalars(sa.select(SignatureRequest.id).filter_by(sent_by=person.id)))
     records = [record for _id, record in iter_sign_on_evidence(session)]
     return any(
         request["accepted_by"] == person.name or request["id"] in sent
@@ -294,9 +295,9 @@ def _anonymize_account(session: Session, person: PersonView) -> None:
 
 def _delete_stored_responses(session: Session, addresses: frozenset[str]) -> None:
     """Delete stored API responses that contain one of the email addresses, such as an invitation."""
-    rows = Base.metadata.tables["api_answer"]
     for address in addresses:
-        session.execute(sa.delete(rows).where(rows.c.answer.icontains(f'"{address}"', autoescape=True)))
+        has_address = IdempotentResponse.answer.icontains(f'"{address}"', autoescape=True)
+        session.execute(sa.delete(IdempotentResponse).where(has_address))
 
 
 def request_erasure(session: Session, act: Actor) -> None:

@@ -13,7 +13,8 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns.case_facts import SIGNER_REQUESTS
 from portal.campaigns.choices import load_choices
-from portal.signoffs.requests.models import LETTERS, SignatureRequest
+from portal.drafting.models import Letter
+from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.sign_on.models import RetainedChoice, SignOnRequest
 
 
@@ -45,8 +46,8 @@ def _query_by_address(campaign_id: str, keys: tuple[str, ...]) -> sa.Executable:
     signers = sa.select(SignatureRequest.email_key, SignatureRequest.member_id, sa.null(), sa.null())
     return sa.union(
         sa.select(request.email_key, request.member_id, request.naming, request.confirmed_at)
-        .join(LETTERS, LETTERS.c.id == request.letter_id)
-        .where(LETTERS.c.campaign_id == campaign_id, request.email_key.in_(keys))
+        .join(Letter, Letter.id == request.letter_id)
+        .where(Letter.campaign_id == campaign_id, request.email_key.in_(keys))
         .where(request.confirmed_at.is_not(None)),
         signers.where(SignatureRequest.email_key.in_(keys), ~SignatureRequest.for_works),
     )

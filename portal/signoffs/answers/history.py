@@ -10,25 +10,26 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor
+from portal.drafting.models import Letter
 from portal.signoffs import tally
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.consents import fit_consents
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import APPROVALS, Round, Signoff
 from portal.signoffs.receipts.document import get_printed_person
-from portal.signoffs.requests.models import LETTERS, SignatureRequest
+from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.queries import get_revision_by_digest
 
 
 @db.prepared_query
 def _query_case_signoffs(letter_id: str, member_id: str) -> sa.Executable:
     """Select the member's sign-offs in the letter's case, each letter's newest first."""
-    campaign_id = sa.select(LETTERS.c.campaign_id).where(LETTERS.c.id == letter_id).correlate(None)
+    campaign_id = sa.select(Letter.campaign_id).where(Letter.id == letter_id).correlate(None)
     return (
         sa.select(Signoff, Round.number.label("round_number"), Round.letter_id)
         .join(Round, Signoff.round_id == Round.id)
-        .join(LETTERS, LETTERS.c.id == Round.letter_id)
-        .where(LETTERS.c.campaign_id == campaign_id.scalar_subquery(), Signoff.member_id == member_id)
+        .join(Letter, Letter.id == Round.letter_id)
+        .where(Letter.campaign_id == campaign_id.scalar_subquery(), Signoff.member_id == member_id)
         .order_by(Round.number.desc(), Signoff.sequence.desc())
     )
 

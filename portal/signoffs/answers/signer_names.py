@@ -15,12 +15,13 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor, FactorKind
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.drafting.models import Letter
 from portal.lib.name_changes import NameChange
 from portal.signoffs import tally
 from portal.signoffs.corrections.recipient_names import compare_names
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.quorum.rules import LocalizedName
-from portal.signoffs.requests.models import HAS_ENDED, LETTERS, SignatureRequest
+from portal.signoffs.requests.models import HAS_ENDED, SignatureRequest
 from portal.signoffs.rounds.signed_names import apply_signer_names
 
 Correction = tuple[SignoffView, str]
@@ -82,6 +83,6 @@ def _is_signed_by_code(answer: SignoffView) -> bool:
 def _query_requests(member_ids: tuple[str, ...]) -> sa.Select[Any]:
     row = SignatureRequest
     is_current = (row.revoked_at.is_(None) & ~HAS_ENDED).label("is_current")
-    query = sa.select(LETTERS.c.campaign_id, row.id, row.member_id, row.email_key, row.name, is_current)
-    query = query.where(row.letter_id == LETTERS.c.id, row.member_id.in_(member_ids), ~row.for_works)
+    query = sa.select(Letter.campaign_id, row.id, row.member_id, row.email_key, row.name, is_current)
+    query = query.where(row.letter_id == Letter.id, row.member_id.in_(member_ids), ~row.for_works)
     return query.order_by(row.id)

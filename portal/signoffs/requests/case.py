@@ -11,24 +11,14 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.drafting.models import Letter
 from portal.drafting.service import load_letter
 from portal.members.member_merge import list_company_ids
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round
-from portal.signoffs.requests.models import (
-    IS_CURRENT,
-    LETTERS,
-    SignatureRequest,
-    is_for_letter,
-    is_only_for_works,
-)
-from portal.signoffs.requests.stage import (
-    Stage,
-    build_round_stage,
-    get_request_stage,
-    get_stage,
-)
+from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_letter, is_only_for_works
+from portal.signoffs.requests.stage import Stage, build_round_stage, get_request_stage, get_stage
 from portal.signoffs.rounds.queries import get_round_row
 
 
@@ -52,12 +42,12 @@ def get_case_stages(session: Session, campaign_id: str, member_id: str) -> Mappi
 
 @db.batched_query("campaign_id")
 def _query_letters(member_ids: tuple[str, ...]) -> sa.Select[Any]:
-    case, request = LETTERS.c.campaign_id, SignatureRequest
+    case, request = Letter.campaign_id, SignatureRequest
     rolls = sa.select(case, Round.letter_id, RollEntry.member_id, Round.number).join_from(Round, RollEntry)
     drafts = sa.select(case, request.letter_id, request.member_id, sa.literal_column("0", sa.Integer))
     asked = sa.union_all(
-        rolls.where(Round.letter_id == LETTERS.c.id, RollEntry.member_id.in_(member_ids)),
-        drafts.where(request.letter_id == LETTERS.c.id, request.member_id.in_(member_ids)),
+        rolls.where(Round.letter_id == Letter.id, RollEntry.member_id.in_(member_ids)),
+        drafts.where(request.letter_id == Letter.id, request.member_id.in_(member_ids)),
     )
     return sa.select(asked.subquery())
 
@@ -72,9 +62,9 @@ def load_cases_together(session: Session, campaign_ids: Collection[str]) -> None
 
 @db.prepared_query
 def _query_case_parts(campaign_ids: tuple[str, ...]) -> sa.Executable:
-    query = sa.select(LETTERS.c.id.label("letter_id"), Round.id.label("round_id"))
-    query = query.outerjoin_from(LETTERS, Round, Round.letter_id == LETTERS.c.id)
-    return query.where(LETTERS.c.campaign_id.in_(campaign_ids))
+    query = sa.select(Letter.id.label("letter_id"), Round.id.label("round_id"))
+    query = query.outerjoin_from(Letter, Round, Round.letter_id == Letter.id)
+    return query.where(Letter.campaign_id.in_(campaign_ids))
 
 
 def choose_stage(

@@ -8,10 +8,11 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.drafting.models import Letter
 from portal.identity.people.email_addresses import address_key
 from portal.members.dto import MemberView
 from portal.members.invitations.joining import list_corrected_contacts
-from portal.signoffs.requests.models import HAS_ENDED, LETTERS, SignatureLink, SignatureRequest, is_for_case
+from portal.signoffs.requests.models import HAS_ENDED, SignatureLink, SignatureRequest, is_for_case
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, SIGNER_FIELDS
 
 
@@ -104,8 +105,8 @@ def _list_requests(session: Session, member_ids: Collection[str]) -> Sequence[An
     row = SignatureRequest
     query = (
         sa.select(row.member_id, row.email_key, *(getattr(row, key) for key in SIGNER_FIELDS))
-        .add_columns(row.may_have_title, row.suggested_title, LETTERS.c.campaign_id)
-        .join_from(row, LETTERS, LETTERS.c.id == row.letter_id)
+        .add_columns(row.may_have_title, row.suggested_title, Letter.campaign_id)
+        .join_from(row, Letter, Letter.id == row.letter_id)
         .where(~row.for_works, row.member_id.in_(member_ids))
     )
     return session.execute(query.order_by(row.id)).all()

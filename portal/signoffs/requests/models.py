@@ -7,6 +7,8 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
 from portal.db import Base, Id, Instant, Json
+from portal.drafting.models import Letter
+from portal.members.models import Merged
 from portal.members.people.access import has_ended
 from portal.signoffs.models import Round
 
@@ -119,15 +121,9 @@ def is_for_round(round_id: str) -> sa.ColumnElement[bool]:
     return is_for_letter(letter_id.scalar_subquery())
 
 
-LETTERS: Final = sa.table(
-    "letter", sa.column("id", Id), sa.column("campaign_id", Id), sa.column("abandoned_at")
-)
-_MERGED: Final = sa.table("member_merged", sa.column("member_id"), sa.column("into_id"), sa.column("at"))
-
-
 def select_case_letters(campaign_id: str) -> sa.Select[str]:
     """Select the ids of the campaign's letters."""
-    return sa.select(LETTERS.c.id).where(LETTERS.c.campaign_id == campaign_id).correlate(None)
+    return sa.select(Letter.id).where(Letter.campaign_id == campaign_id).correlate(None)
 
 
 def is_for_case(campaign_id: str) -> sa.ColumnElement[bool]:
@@ -136,8 +132,8 @@ def is_for_case(campaign_id: str) -> sa.ColumnElement[bool]:
 
 
 def _select_case(request: sa.FromClause) -> sa.ScalarSelect[str]:
-    query = sa.select(LETTERS.c.campaign_id).where(LETTERS.c.id == request.c.letter_id)
-    return query.correlate_except(LETTERS).scalar_subquery()
+    query = sa.select(Letter.campaign_id).where(Letter.id == request.c.letter_id)
+    return query.correlate_except(Letter).scalar_subquery()
 
 
 def _is_replaced() -> sa.ColumnElement[bool]:
@@ -155,9 +151,9 @@ def _is_replaced() -> sa.ColumnElement[bool]:
         signer.c.revoked_at.is_(None),
         signer.c.letter_id == row.c.letter_id,
     )
-    merge = sa.select(_MERGED).where(_MERGED.c.member_id == row.c.member_id).correlate_except(_MERGED)
-    merged_into = merge.with_only_columns(_MERGED.c.into_id).scalar_subquery()
-    merged_at = merge.with_only_columns(_MERGED.c.at).scalar_subquery()
+    merge = sa.select(Merged).where(Merged.member_id == row.c.member_id).correlate_except(Merged)
+    merged_into = merge.with_only_columns(Merged.into_id).scalar_subquery()
+    merged_at = merge.with_only_columns(Merged.at).scalar_subquery()
     name, later_name = (
         sa.func.replace(sa.func.replace(request.c.name, "\u3000", ""), " ", "") for request in (signer, later)
     )

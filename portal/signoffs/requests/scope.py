@@ -17,7 +17,7 @@ from portal.db import Base
 from portal.members.registry.service import find_association
 from portal.signoffs.models import Round, RoundState, Signoff
 from portal.signoffs.requests import links
-from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.models import SignatureRequest, select_case_letters
 from portal.signoffs.requests.stage import get_request_stage
 from portal.signoffs.rounds.frame import get_assurance
 
@@ -162,8 +162,7 @@ def _is_campaign_standard(session: Session, grant: RequestGrant) -> bool:
     """Return True if the campaign is at Standard, or was raised while this Standard round is still open."""
     if campaigns.get_campaign_assurance(session, grant.campaign_id) is Assurance.standard:
         return True
-    letter = Base.metadata.tables["letter"]
-    letter_ids = sa.select(letter.c.id).where(letter.c.campaign_id == grant.campaign_id)
+    letter_ids = select_case_letters(grant.campaign_id)
     open_rounds = session.scalars(
         sa.select(Round).where(Round.letter_id.in_(letter_ids), Round.state == RoundState.open)
     ).all()

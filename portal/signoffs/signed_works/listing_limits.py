@@ -9,11 +9,11 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.drafting.models import Letter
 from portal.members.member_merge import list_company_ids
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.consents import fit_consents
 from portal.signoffs.models import Round, Signoff
-from portal.signoffs.requests.models import LETTERS
 from portal.works.fields.work import WorkListing
 from portal.works.submissions.service import count_works_by_consent
 
@@ -26,9 +26,9 @@ def find_reuse_limit(session: Session, member_id: str, source_id: str) -> WorkLi
     """
     limits = _list_limits(find_earlier_choices(session, source_id, {member_id: ""}).get(member_id, {}))
     answers = session.execute(
-        sa.select(LETTERS.c.campaign_id, Signoff.consents, Signoff.submission_id)
+        sa.select(Letter.campaign_id, Signoff.consents, Signoff.submission_id)
         .join_from(Signoff, Round, Round.id == Signoff.round_id)
-        .join(LETTERS, LETTERS.c.id == Round.letter_id)
+        .join(Letter, Letter.id == Round.letter_id)
         .where(Signoff.member_id.in_(list_company_ids(session, member_id)))
         .order_by(Signoff.at.desc(), Signoff.id.desc())
     ).all()
