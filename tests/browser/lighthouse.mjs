@@ -5,6 +5,8 @@ import { launch } from "chrome-launcher";
 import lighthouse from "lighthouse";
 
 const CATEGORIES = ["performance", "accessibility", "best-practices"];
+// Chromium's sandbox does not start as root.
+const SANDBOX_FLAGS = process.geteuid() === 0 ? ["--no-sandbox"] : [];
 
 let given = "";
 for await (const chunk of process.stdin) given += chunk;
@@ -15,7 +17,7 @@ for (let attempt = 1; attempt <= attempts; attempt++) {
     // A browser of its own for each, or a cookie of the page before would stand beside the one that is sent.
     const chrome = await launch({
       chromePath,
-      chromeFlags: ["--headless", "--no-sandbox", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-first-run"],
+      chromeFlags: ["--headless", ...SANDBOX_FLAGS, "--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-first-run"],
       logLevel: "silent",
     });
     try {

@@ -102,8 +102,9 @@ def launch_browser(*extra_arguments: str) -> Iterator[Browser]:
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
             executable_path=path,
+            # Chromium's sandbox does not start as root. Playwright then passes --no-sandbox.
+            chromium_sandbox=os.geteuid() != 0,
             args=[
-                "--no-sandbox",
                 "--disable-background-networking",
                 "--disable-component-update",
                 "--disable-sync",
