@@ -22,6 +22,7 @@ import xlsxwriter
 from portal import db
 from portal.core.ids import new_id
 from portal.models import load_models
+from portal.wiring.callbacks import install_callbacks
 from portal.works.formats import spreadsheet
 from portal.works.lists import uploads
 from portal.works.lists.service import get_draft_page
@@ -188,6 +189,7 @@ def run_round(data: bytes, measured: StepTimings) -> None:
 def main(prepare: Callable[[], bytes] = generate_workbook, rounds: int = 3) -> int:
     """Run the benchmark and print the results."""
     load_models()
+    install_callbacks()
     data, timings = prepare(), StepTimings()
     for _ in range(rounds):
         run_round(data, timings)
