@@ -122,7 +122,7 @@ def _list_drops() -> sa.Select[Any]:
 
 
 @db.batched_query("campaign_id")
-def _list_answers(member_ids: tuple[str, ...]) -> sa.Select[Any]:
+def _list_answers(member_ids: tuple[str, ...]) -> sa.Select[*tuple[Any, ...]]:
     return _select_answers().where(Signoff.member_id.in_(member_ids))
 
 
@@ -133,7 +133,7 @@ def _list_rounds(session: Session, campaign_id: str, member_ids: tuple[str, ...]
     return session.execute(query.select_from(_CASE_ROUNDS).where(Letter.campaign_id == campaign_id)).all()
 
 
-def _select_answers() -> sa.Select[Any]:
+def _select_answers() -> sa.Select[str, Decision, datetime, str]:
     """Select answers and withdrawals with their cases, newest first."""
     return (
         sa.select(Signoff.member_id, Signoff.decision, Signoff.at, Letter.campaign_id)

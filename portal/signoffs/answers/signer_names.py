@@ -80,7 +80,7 @@ def _is_signed_by_code(answer: SignoffView) -> bool:
 
 
 @db.batched_query("campaign_id")
-def _query_requests(member_ids: tuple[str, ...]) -> sa.Select[Any]:
+def _query_requests(member_ids: tuple[str, ...]) -> sa.Select[*tuple[Any, ...]]:
     row = SignatureRequest
     is_current = (row.revoked_at.is_(None) & ~HAS_ENDED).label("is_current")
     query = sa.select(Letter.campaign_id, row.id, row.member_id, row.email_key, row.name, is_current)
