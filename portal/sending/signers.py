@@ -113,7 +113,7 @@ class ParsedSigners:
     def needs_preview(self) -> bool:
         """Whether there is anything to check: errors, doubts, questions, or skipped rows but the header."""
         report = self.report
-        return bool(self.problems or report.doubts or report.questions or report.reported_skips)
+        return bool(self.problems or report.has_doubts or report.questions or report.reported_skips)
 
 
 def read_signer_table(

@@ -159,7 +159,9 @@ def _import_if_certain(campaign_id: str) -> bool:
     preview = db.read(get_upload_preview, act, **scope)
     report = preview.report
     is_complete = 0 < report.imported == report.total - 1 and all(report.fields)  # One row is the header.
-    has_doubts = report.guessed or report.doubts or report.questions or report.warnings or preview.repeated
+    has_doubts = (
+        report.guessed or report.has_doubts or report.questions or report.warnings or preview.repeated
+    )
     if report.failed or has_doubts or not is_complete or db.read(get_works_list, act, **scope).version:
         return False
     db.run(confirm_upload, act, **scope, shown=preview.upload.id)

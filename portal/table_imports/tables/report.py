@@ -66,13 +66,18 @@ class ImportReport:
 
     @property
     def encoding_notice(self) -> Notice | None:
-        """The notice that names a guessed encoding. It is always shown, but needs no preview of its own."""
+        """The notice that names a guessed encoding. It is always shown."""
         return next((notice for notice in self.notices if notice.code == ENCODING_NOTICE), None)
 
     @property
     def doubts(self) -> tuple[Notice, ...]:
         """The other notices, which the user must check before the import."""
         return tuple(notice for notice in self.notices if notice.code != ENCODING_NOTICE)
+
+    @property
+    def has_doubts(self) -> bool:
+        """Whether a notice calls for a preview. Shift_JIS does not: Excel in Japan saves it by default."""
+        return bool(self.doubts or (self.encoding_notice and self.file.encoding != "cp932"))
 
     @property
     def reported_skips(self) -> tuple[SkippedRow, ...]:

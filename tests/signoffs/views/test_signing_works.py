@@ -162,6 +162,14 @@ def test_file_in_shift_jis_needs_no_preview_and_its_encoding_is_shown(link):
     assert "Import settings" not in page.text
 
 
+def test_file_in_another_guessed_encoding_is_previewed(link):
+    file = (io.BytesIO("Title\nCafé du matin\nÜber das Meer".encode("cp1252")), "works.csv")
+    page = link.press("Upload your works list", **ANSWER)
+    page = page.press("Continue", email_code=read_secrets("signoffs/code")[-1]["code"], file=file)
+    assert "assumed to be Windows-1252" in page.text
+    assert "Import settings" in page.text
+
+
 def test_file_replaces_a_pasted_table(link, signed_titles):
     preview(link, works_titles=TABLE, **ANSWER).press(SIGN_UPLOAD)
     assert signed_titles() == ["Sun", "Moon"]
