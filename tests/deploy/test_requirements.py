@@ -39,7 +39,7 @@ def test_base_lock_file_satisfies_every_dependency_and_has_no_extras():
 def test_make_installs_the_extras_except_for_the_demo(target, with_extras, tmp_path):
     command = ["make", "--dry-run", target, f"VENV={tmp_path}"]
     installed = set(
-        re.findall(r"--require-hashes -r ([\w.-]+)", subprocess.check_output(command, cwd=ROOT, text=True))
+        re.findall(r"--require-hashes -r ([\w./-]+)", subprocess.check_output(command, cwd=ROOT, text=True))
     )
     assert ("requirements.txt" in installed) == with_extras
     assert installed - {"requirements.txt"} == {"requirements-base.txt", "requirements/build.txt"}
@@ -59,5 +59,5 @@ def test_make_installs_the_extras_except_for_the_demo(target, with_extras, tmp_p
 )
 def test_make_installs_playwright_and_typst_only_where_needed(target, expected, tmp_path):
     script = subprocess.check_output(["make", "--dry-run", target, f"VENV={tmp_path}"], cwd=ROOT, text=True)
-    pins = {pin for name in re.findall(r"--require-hashes -r ([\w.-]+)", script) for pin in read_pins(name)}
+    pins = {pin for name in re.findall(r"--require-hashes -r ([\w./-]+)", script) for pin in read_pins(name)}
     assert pins & {"pytest", "playwright", "typst"} == {"pytest", *expected}
