@@ -18,6 +18,7 @@ from tests.correspondence.conftest import app_and_letter
 from tests.signoffs.scenario import build_scenario, start_of_minute
 from tests.support.rendering import assert_no_statements_while_rendering
 from tests.support.scenarios.corrections import amend
+from tests.support.sessions import restore_step_up
 
 __all__ = ["app_and_letter"]
 
@@ -76,6 +77,7 @@ def test_signing_renders_without_statements(app, scenario):
 
 
 def test_countersigning_and_sealing_render_without_statements(app, scenario):
+    restore_step_up(app)
     open_round(scenario)
     scenario.carry()
     assert "Ready for your countersignature" in render_status(app, scenario)

@@ -73,7 +73,7 @@ def load_countersign_panel(act: Actor, view: RoundView, action: OfficerAction | 
     is_complete = view.countersigning is not None and view.countersigning.state == "complete"
     may_sign = bool(action and not action.has_signed and not action.objection and not is_held)
     may_issue = is_complete and act.may(Permission.letter_issue) and not is_held
-    return CountersignPanel(
+    panel = CountersignPanel(
         review=review,
         action=action,
         issue_form=IssueForm(formdata=None).bind_to(view.letter_id) if may_issue else None,
@@ -92,6 +92,11 @@ def load_countersign_panel(act: Actor, view: RoundView, action: OfficerAction | 
         extensions=extensions_of(view.id),
         links_warning=get_links_warning() if act.may(Permission.round_open) else None,
     )
+    signing_form = action.form if action and may_sign else None
+    refuse_form = action.refuse_form if action and view.countersigning else None
+    for form in filter(None, (signing_form, panel.issue_form, refuse_form)):
+        _ = form.step_up_prompt  # Cached for ``ui.proof``.
+    return panel
 
 
 def _lacks_officers(view: RoundView) -> bool:
