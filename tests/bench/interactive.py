@@ -16,7 +16,7 @@ from tests.bench.association import SMALL, TRIAL, Size
 from tests.bench.measurement import Attempts, Goal, Row, Unmeasured, time_interleaved
 from tests.bench.release import MAX_RATIO, MISSING, RELEASE, compile_sources, unpack_release
 
-SCRIPT = Path(__file__).with_name("interactive_worker.py")
+SCRIPT = "tests/bench/interactive_worker.py"
 LARGE = Size(2_000, 20_000)
 """Enough works for every member to have one. A million would take a quarter of an hour to submit."""
 _OTHER_MEASURES = {

@@ -1,7 +1,7 @@
 """Repeat one action on request: ``interactive_worker.py ACTION FOLDER NUMBER…``.
 
 Prints a line when it is ready, then one measurement as JSON for each line that it reads.
-`tests.bench.interactive` runs this file on the checkout and on a release, so it may import only what both have.
+`tests.bench.interactive` also runs the previous release's copy, so keep the arguments and the output.
 """
 
 import gc

@@ -1,6 +1,6 @@
 """Send a letter to many companies, and time their sign-offs by link and code. Prints the result as JSON.
 
-`tests.bench.votes` runs this file on the checkout and on a release, so it may import only what both have.
+`tests.bench.votes` also runs the previous release's copy, so keep the arguments and the output.
 """
 
 import json

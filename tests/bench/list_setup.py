@@ -1,7 +1,7 @@
 """Import works into a new installation, and print the campaign's ID and the seconds that the import took.
 
 ``list_setup.py FOLDER [LIST]`` creates a member for each file in FOLDER, and enqueues a check against LIST.
-The script also runs on the previous release, so it uses only names that exist there.
+The previous release's copy is run too, so keep the arguments and the output.
 """
 
 import os

@@ -12,7 +12,7 @@ from portal.config.settings import ROOT
 from tests.bench.measurement import Attempts, Goal, Row, Unmeasured
 from tests.bench.release import MAX_RATIO, MISSING, RELEASE, unpack_release
 
-SCRIPT = Path(__file__).with_name("member_import_worker.py")
+SCRIPT = "tests/bench/member_import_worker.py"
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:

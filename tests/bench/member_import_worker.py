@@ -1,6 +1,6 @@
 """Import members and print the measurements: ``member_import_worker.py pages|api FOLDER COUNT``.
 
-`tests.bench.member_import` runs this file on the checkout and on a release, so it may import only what both have.
+`tests.bench.member_import` also runs the previous release's copy, so keep the arguments and the output.
 """
 
 import base64

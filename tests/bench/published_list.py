@@ -19,7 +19,7 @@ from tests.bench.rehearsal import LAUNCHER, SYLLABLES
 from tests.bench.release import MAX_RATIO, MISSING, RELEASE, compile_sources, unpack_release
 
 MEMBERS = 10
-SETUP = Path(__file__).with_name("list_setup.py")
+SETUP = "tests/bench/list_setup.py"
 VIDEO_ID = "replace(replace(base64(unhex(md5(range::VARCHAR)[:16]))[:11], '+', '-'), '/', '_')"
 """SQL for an invented YouTube ID: 64 random bits in URL-safe Base64."""
 BARE_JOIN = """

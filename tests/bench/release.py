@@ -1,4 +1,7 @@
-"""Unpack the previous release, so that a benchmark can run it beside the checkout."""
+"""Unpack the previous release, so that a benchmark can run it beside the checkout.
+
+Python names change between releases, so each side runs its own copy of a benchmark's script.
+"""
 
 import subprocess
 import sys
@@ -6,9 +9,9 @@ from pathlib import Path
 
 from portal.config.settings import ROOT
 
-RELEASE = "0.10"
-_COMMIT = "b9495e4d"
-RELEASE_LAYOUT = 13
+RELEASE = "1.0"
+_COMMIT = "aadad93d"
+RELEASE_LAYOUT = 14
 MISSING = f"release {RELEASE} ({_COMMIT}) is not in this clone"
 MAX_RATIO = 1.1
 """The most that the checkout may cost, as a multiple of what the release costs."""

@@ -11,7 +11,7 @@ from portal.config.settings import ROOT
 from tests.bench.measurement import Attempts, Goal, Row, Unmeasured
 from tests.bench.release import MAX_RATIO, MISSING, RELEASE, compile_sources, unpack_release
 
-SCRIPT = Path(__file__).with_name("link_load.py")
+SCRIPT = "tests/bench/link_load.py"
 
 
 def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:
