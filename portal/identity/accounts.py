@@ -132,19 +132,19 @@ def request_email_change(session: Session, act: Actor, *, email: str) -> None:
     )
     if (owner := find_person(session, new_email)) and owner.id != person.id:
         by_link = not has_credentials(session, owner.id)
-        emails.send_account_email(session, act, person, "email_taken", to=new_email, by_link=by_link)
+        emails.send_account_email(session, act, person, "identity/email_taken", to=new_email, by_link=by_link)
     else:
         emails.send_account_email(
             session,
             act,
             person,
-            "email_confirm",
+            "identity/email_confirm",
             to=new_email,
             secret={"path": f"/account/email/{token}"},
             expires_at=(act.at + EMAIL_LINK_LIFETIME).isoformat(),
         )
     emails.send_account_email(
-        session, act, person, "email_asked", **emails.describe_request_origin(act, person.language)
+        session, act, person, "identity/email_asked", **emails.describe_request_origin(act, person.language)
     )
     activity.record_account_event(session, act, person.id, EventKind.email_asked)
     log.append(session, act, "identity:email:asked", "account", {})
@@ -191,7 +191,7 @@ def confirm_email_change(session: Session, act: Actor, *, token: str, session_to
         session,
         act,
         person,
-        "email_changed",
+        "identity/email_changed",
         person_id=person.id,
         **emails.describe_request_origin(act, person.language),
     )

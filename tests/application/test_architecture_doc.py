@@ -29,3 +29,10 @@ def test_main_path_names_existing_templates() -> None:
 def test_every_signoffs_folder_is_described() -> None:
     described = re.findall(r"^\| `(\w+)/`", read_section("Inside signoffs"), re.MULTILINE)
     assert set(described) == {path.parent.name for path in ROOT.glob("portal/signoffs/*/__init__.py")}
+
+
+def test_searching_for_a_templates_name_finds_what_renders_it() -> None:
+    files = [*ROOT.glob("portal/**/*.py"), *ROOT.glob("templates/**/*.html")]
+    named = {name for file in files for name in re.findall(r"[\w/]+\.html", file.read_text("utf-8"))}
+    folder = ROOT / "templates"
+    assert {path.relative_to(folder).as_posix() for path in folder.rglob("*.html")} - named == set()

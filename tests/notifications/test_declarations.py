@@ -78,8 +78,6 @@ def test_only_urgent_emails_have_a_lifetime():
 
 SENDER = re.compile(r"\b_?(notify_\w+|\w+_email|email_company|(enqueue|build)_message|_queue|Message)\(")
 """A call of a function that may take the name of an email."""
-PARTIAL_NAMES = {"send_account_email": "identity/", "notify_link_event": "identity/company_"}
-"""Functions whose fourth argument is the end of the name."""
 
 CONTEXT_MODULES = {
     "correspondence": ["correspondence/emails.py"],
@@ -133,12 +131,9 @@ def list_uses(source, filename=""):
                 scope[variable] = value
             case ast.Call(ast.Name(function) | ast.Attribute(_, function)) if SENDER.match(f"{function}("):
                 keywords = {keyword.arg: keyword.value for keyword in node.keywords}
-                if function in PARTIAL_NAMES:
-                    names = [PARTIAL_NAMES[function] + end for end in resolve_names(node.args[3], scope)]
-                else:
-                    strings = [name for argument in node.args for name in resolve_names(argument, scope)]
-                    names = [name for name in strings if re.fullmatch(r"\w+/\w+", name)]
-                    names += resolve_names(keywords.get("template"), scope)
+                strings = [name for argument in node.args for name in resolve_names(argument, scope)]
+                names = [name for name in strings if re.fullmatch(r"\w+/\w+", name)]
+                names += resolve_names(keywords.get("template"), scope)
                 takes_event = "about" in keywords or function in {"notify_staff", "notify_members"}
                 lacks_event = takes_event and isinstance(keywords.get("about"), ast.Constant | None)
                 uses += [Use(name, f"{filename}:{node.lineno}", lacks_event) for name in names]

@@ -28,14 +28,14 @@ def send_account_email(
     secret: Mapping[str, str] | None = None,
     **context: Any,
 ) -> None:
-    """Queue the email ``identity/<template>`` for *person*. *to* overrides the account's address."""
+    """Queue an email for *person*. *to* overrides the account's address."""
     outbox.enqueue_message(
         session,
         act,
-        key=f"identity:{template}:{new_id()}",
+        key=f"{template}:{new_id()}",
         to=to or person.email,
         language=person.language,
-        template=f"identity/{template}",
+        template=template,
         secret=secret,
         context={"name": person.name, "at": act.at.isoformat(), **context},
     )
@@ -48,7 +48,9 @@ def describe_request_origin(act: Actor, language: str) -> dict[str, Any]:
 
 def notify_unfamiliar_sign_in(session: Session, act: Actor, person: Person) -> None:
     """Notify *person* of a sign-in from an unfamiliar subnet or browser."""
-    send_account_email(session, act, person, "signed_in", **describe_request_origin(act, person.language))
+    send_account_email(
+        session, act, person, "identity/signed_in", **describe_request_origin(act, person.language)
+    )
 
 
 def notify_password_changed(session: Session, act: Actor, person: Person, *, by_reset: bool) -> None:
@@ -57,7 +59,7 @@ def notify_password_changed(session: Session, act: Actor, person: Person, *, by_
         session,
         act,
         person,
-        "password_changed",
+        "identity/password_changed",
         by_reset=by_reset,
         **describe_request_origin(act, person.language),
     )

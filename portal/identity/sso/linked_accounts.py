@@ -77,7 +77,7 @@ def unlink_account(session: Session, act: Actor, *, link_id: str) -> None:
     session.delete(row)
     session.flush()
     log.append(session, act, "identity:link:ended", link_id, {"provider": provider.id})
-    providers.notify_link_event(session, act, person, "unlinked", provider, link_id)
+    providers.notify_link_event(session, act, person, "identity/company_unlinked", provider, link_id)
 
 
 def _has_other_sign_in_method(session: Session, person: Person, link_id: str) -> bool:

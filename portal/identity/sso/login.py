@@ -409,7 +409,7 @@ def _create_link(
     log.append(
         session, replace(act, person_id=person.id), "identity:link:made", link.id, {"provider": provider.id}
     )
-    providers.notify_link_event(session, act, person, "linked", provider, link.id)
+    providers.notify_link_event(session, act, person, "identity/company_linked", provider, link.id)
     return link
 
 

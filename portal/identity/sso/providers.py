@@ -237,7 +237,14 @@ def disable_provider(session: Session, act: Actor, *, provider_id: str) -> int:
         .order_by(Person.id)
     )
     for person in session.scalars(query):
-        notify_link_event(session, act, person, "disabled", row, f"{row.id}:{act.at.isoformat()}:{person.id}")
+        notify_link_event(
+            session,
+            act,
+            person,
+            "identity/company_disabled",
+            row,
+            f"{row.id}:{act.at.isoformat()}:{person.id}",
+        )
     return ended
 
 
@@ -295,16 +302,16 @@ def move_providers(session: Session, act: Actor, *, member_id: str, into_id: str
 
 
 def notify_link_event(
-    session: Session, act: Actor, person: Person, what: str, row: OidcProvider, key: str
+    session: Session, act: Actor, person: Person, template: str, row: OidcProvider, key: str
 ) -> None:
     """Email a person that their company account was linked, unlinked or disabled. Private to this package."""
     outbox.enqueue_message(
         session,
         act,
-        key=f"oidc:{what}:{key}",
+        key=f"{template}:{key}",
         to=person.email,
         language=person.language,
-        template=f"identity/company_{what}",
+        template=template,
         context={
             "name": person.name,
             "provider": row.name,

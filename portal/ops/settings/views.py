@@ -175,7 +175,7 @@ def _render_email(form: SettingsForm) -> str:
     is_chosen = server or form.errors or form.problems or request.args.get("service") in _MAIL_FORMS
     service = next(name for name, form_class in _MAIL_FORMS.items() if type(form) is form_class)
     return _render(
-        "email",
+        "settings/email.html",
         form,
         service=service if is_chosen else None,
         setup=request.args.get("setup"),
@@ -246,14 +246,14 @@ def replace_seal() -> ResponseReturnValue:
         changes.create_default_seal(form.verify_step_up(), current_installation().settings, replace=True)
         return msg("Self-signed seal replaced.")
 
-    return _handle_form(form, save, partial(_render, "replace_seal"), "settings.seal")
+    return _handle_form(form, save, partial(_render, "settings/replace_seal.html"), "settings.seal")
 
 
 def _render_seal(form: SettingsForm) -> str:
     installation, now = current_installation(), current_actor().at
     sealer = installation.current().sealer
     return _render(
-        "seal",
+        "settings/seal.html",
         form,
         sealer=sealer,
         issuer=seals.get_issuer(sealer),
@@ -299,7 +299,7 @@ def remove_timestamps() -> ResponseReturnValue:
 def _render_timestamps(form: SettingsForm) -> str:
     # Only the hosts: the rest of a URL from the environment may contain a secret.
     hosts = [urlsplit(url).hostname for url in current_installation().current().settings.tsa_urls]
-    return _render("timestamps", form, hosts=hosts)
+    return _render("settings/timestamps.html", form, hosts=hosts)
 
 
 # --- Shared ---
@@ -336,7 +336,7 @@ def _handle_removal(section: Section, confirmation: LazyMessage, endpoint: str) 
         )
         return confirmation
 
-    return _handle_form(form, remove, partial(_render, "remove"), endpoint)
+    return _handle_form(form, remove, partial(_render, "settings/remove.html"), endpoint)
 
 
 def _handle_form(
@@ -375,10 +375,10 @@ def _enforce_test_rate_limit(section: Section) -> None:
         db.run(changes.count_test, current_actor(), section=section)
 
 
-def _render(name: str, form: SettingsForm, **context: Any) -> str:
+def _render(template: str, form: SettingsForm, **context: Any) -> str:
     installation = current_installation()
     return render_template(
-        f"settings/{name}.html",
+        template,
         form=form,
         problems=form.problems,
         is_fixed=is_overridden(installation.settings, form.section),

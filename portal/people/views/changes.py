@@ -137,7 +137,7 @@ def add_person(member_id: str) -> ResponseReturnValue:
         with form.catch_errors(PortalError, excluding=NotFound):
             db.run(add_colleague, current_actor(), member_id=member_id, person=form.person)
             return _return_to_company(msg("Colleague added."), member_id)
-    return _render("add", member_id, form)
+    return _render("people/add.html", member_id, form)
 
 
 @route(bp, "/members/<member_id>/people/correct", Permission.member_edit, methods=["GET", "POST"])
@@ -172,7 +172,7 @@ def correct_person(member_id: str) -> ResponseReturnValue:
                 return _return_to_company(db.fetch(_describe_correction, member_id), member_id)
             return _report_ending(entry, member_id)
     return _render(
-        "correct",
+        "people/correct.html",
         member_id,
         form,
         entry,
@@ -215,7 +215,9 @@ def remove_person(member_id: str) -> ResponseReturnValue:
             )
             return _report_ending(entry, member_id)
     remaining = db.fetch(find_company_signer, member_id, entry.key)
-    return _render("remove", member_id, form, entry, typed=_TYPED, nobody=_NOBODY, remaining=remaining)
+    return _render(
+        "people/remove.html", member_id, form, entry, typed=_TYPED, nobody=_NOBODY, remaining=remaining
+    )
 
 
 @route(bp, "/members/<member_id>/people/signer", Permission.member_edit, methods=["GET", "POST"])
@@ -246,7 +248,7 @@ def choose_signer(member_id: str) -> ResponseReturnValue:
             )
             message = msg("%(name)s is now the signer.", name=form.person.name or form.person.email)
             return _return_to_company(message, member_id)
-    return _render("signer", member_id, form, entry, former=former and former.person)
+    return _render("people/signer.html", member_id, form, entry, former=former and former.person)
 
 
 def _suggest_contact(form: _PersonForm, member: MemberView) -> None:
@@ -313,12 +315,12 @@ def _return_to_company(message: LazyMessage, member_id: str) -> ResponseReturnVa
 
 
 def _render(
-    name: str, member_id: str, form: _PersonForm, entry: PersonEntry | None = None, **context: Any
+    template: str, member_id: str, form: _PersonForm, entry: PersonEntry | None = None, **context: Any
 ) -> ResponseReturnValue:
     member = db.read(get_member, current_actor(), member_id=member_id)
     signatures = db.fetch(list_unissued_signatures, member_id) if entry and entry.cases else []
     page = render_template(
-        f"people/{name}.html",
+        template,
         member=member,
         form=form,
         entry=entry,

@@ -140,7 +140,7 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
             message = msg("List added. It goes into the letter only once the company signs with it.")
             return flash_and_redirect(message, "works.show", campaign_id=campaign_id)
     page = render_page(
-        "provide",
+        "signoffs/provide_works.html",
         act,
         campaign_id,
         form=form,

@@ -47,7 +47,7 @@ def remove_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
         flash_problem(error.problems[0].sentence if isinstance(error, ValidationError) else error.sentence)
         return redirect(url_for("works.staff", campaign_id=campaign_id, member_id=member_id), 303)
     return render_page(
-        "remove",
+        "signoffs/remove_works.html",
         act,
         campaign_id,
         form=Form(),

@@ -120,10 +120,14 @@ def _label_listings(
 def render_page(template: str, act: Actor, campaign_id: str, **values: Any) -> str:
     """Render a works template with the campaign and the shared labels in its context."""
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
-    shows_own_works = act.member_id and template in {"show", "row_line", "work"}
+    shows_own_works = act.member_id and template in {
+        "works/show.html",
+        "works/row_line.html",
+        "works/work.html",
+    }
     choices = db.fetch(load_choices, campaign_id, [require_member_id(act)]) if shows_own_works else {}
     return render_template(
-        f"works/{template}.html",
+        template,
         campaign=campaign,
         states=STATE_LABELS,
         kinds=KIND_LABELS,

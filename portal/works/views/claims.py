@@ -72,7 +72,7 @@ def claims(campaign_id: str) -> ResponseReturnValue:
     member_claims = db.read(list_visible_claims, act, **member_scope(act, campaign_id))
     context = _paginate(sorted(member_claims, key=lambda item: not item.needs_action))
     return render_page(
-        "own_claims",
+        "works/own_claims.html",
         act,
         campaign_id,
         omits_disputed=db.fetch(omits_disputed_works, campaign_id),
@@ -171,7 +171,7 @@ def _render_claim(
     if own_claim.answer != NOT_OURS and db.read(explain_list_lock, act, campaign_id):
         form.whose.choices = [choice for choice in form.whose.choices or () if choice[0] != "none"]
     return render_page(
-        "claim",
+        "works/claim.html",
         act,
         campaign_id,
         claim=own_claim,
@@ -192,7 +192,7 @@ def _render_staff_claims(
     ids = {member_id for item in context["claims"] for member_id in item.rows}
     names = db.fetch(member_names, ids)
     return render_page(
-        "claims",
+        "works/claims.html",
         act,
         campaign_id,
         **context,

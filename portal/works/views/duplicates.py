@@ -56,7 +56,7 @@ def show_doubles(campaign_id: str) -> ResponseReturnValue:
         return replace(row, consent=WorkListing.withheld) if is_withheld else row
 
     return render_page(
-        "doubles",
+        "works/doubles.html",
         act,
         campaign_id,
         found=result,

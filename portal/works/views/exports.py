@@ -51,7 +51,7 @@ def _render_formats(act: Actor, **scope: Any) -> ResponseReturnValue:
             ),
         )
     return render_page(
-        "export",
+        "works/export.html",
         act,
         scope["campaign_id"],
         offered=db.read(exports.summarize_export, act, **scope),
@@ -122,7 +122,7 @@ def _send_changes(act: Actor, campaign_id: str, **source: Any) -> ResponseReturn
         )
     if request.method == "POST":
         return redirect_to_task(db.run(changes.enqueue_changes_export, act, **scope))
-    return render_page("changes", act, campaign_id, changes=list_changes)
+    return render_page("works/changes.html", act, campaign_id, changes=list_changes)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/changes.csv", Permission.works_read, methods=("GET", "POST"))

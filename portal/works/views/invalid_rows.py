@@ -37,7 +37,9 @@ def to_mend(campaign_id: str) -> ResponseReturnValue:
     rows, total = db.read(invalid_rows.list_invalid_rows, act, **scope, page=page)
     view = db.read(get_works_list, act, **scope)
     pages = max(1, -(-total // invalid_rows.INVALID_ROWS_PAGE_SIZE))
-    return render_page("mend", act, campaign_id, rows=rows, found=total, page=page, pages=pages, list=view)
+    return render_page(
+        "works/mend.html", act, campaign_id, rows=rows, found=total, page=page, pages=pages, list=view
+    )
 
 
 @route(bp, "/campaigns/<campaign_id>/works/mend/<int:number>", Permission.works_edit, methods=("GET", "POST"))
@@ -65,7 +67,7 @@ def mend(campaign_id: str, number: int) -> ResponseReturnValue:
     elif form.errors:
         problems, status = (), 422
     return render_page(
-        "row", act, campaign_id, form=form, number=None, invalid_row=row, problems=problems
+        "works/row.html", act, campaign_id, form=form, number=None, invalid_row=row, problems=problems
     ), status
 
 

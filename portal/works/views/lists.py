@@ -72,7 +72,7 @@ def render_list_page(
     saved = db.read(get_works_list, act, **scope)
     latest = saved.submission
     page = render_page(
-        "show",
+        "works/show.html",
         act,
         campaign_id,
         list=saved,
@@ -114,7 +114,7 @@ def _render_staff_overview(act: Actor, campaign_id: str) -> ResponseReturnValue:
     table = get_table_listing(filters.MEMBER_LISTS_TABLE)
     table_page = filters.paginate_member_lists(table.wanted, lists, current_language())
     return render_page(
-        "submitted",
+        "works/submitted.html",
         act,
         campaign_id,
         lists=table_page.rows,
@@ -161,11 +161,11 @@ def _handle_work_form(campaign_id: str, number: int | None) -> ResponseReturnVal
             if _is_inline_edit() and number is not None:
                 return _render_table_row(campaign_id, number, saved=True)
             return redirect_to_list_with_undo(msg("Work saved."), act, campaign_id)
-    template = "row"
+    template = "works/row.html"
     if _is_inline_edit() and number is not None:
         if "line" in request.args:
             return _render_table_row(campaign_id, number)
-        template = "row_inline"
+        template = "works/row_inline.html"
         form.add_id_suffix(f"-{number}")  # Several rows can be edited at once.
     remark = _remarks_by_row(db.read(list_own_remarks, act, **scope)).get(number or 0)
     page = render_page(template, act, campaign_id, form=form, number=number, problems=problems, remark=remark)
@@ -218,7 +218,7 @@ def _render_table_row(campaign_id: str, number: int, *, saved: bool = False) -> 
     act = current_actor()
     scope = member_scope(act, campaign_id)
     return render_page(
-        "row_line",
+        "works/row_line.html",
         act,
         campaign_id,
         numbered=db.read(get_row, act, **scope, number=number),
@@ -276,5 +276,7 @@ def submit(campaign_id: str) -> ResponseReturnValue:
     if view.count <= spreadsheet.SMALL_ROWS:
         digests, _count = db.read(preview_submission_digests, act, **scope)
     changes = db.read(get_list_changes, act, **scope)
-    page = render_page("submit", act, campaign_id, form=form, list=view, digests=digests, changes=changes)
+    page = render_page(
+        "works/submit.html", act, campaign_id, form=form, list=view, digests=digests, changes=changes
+    )
     return page, form.status_code

@@ -90,7 +90,7 @@ def _render_results(
     table = replace(get_table_listing(_TABLE), endpoint="works.published_list")
     counts, page = _load_page(act, check, table.wanted)
     return render_page(
-        "published_list",
+        "works/published_list.html",
         act,
         campaign_id,
         check=check,
@@ -198,7 +198,7 @@ def list_columns(campaign_id: str) -> ResponseReturnValue:
             return redirect_to_task(db.run(tasks.enqueue_check, act, upload=upload))
         problems.append(FieldError("", msg("Choose at least one column to compare.")))
     return render_page(
-        "list_columns",
+        "works/list_columns.html",
         act,
         campaign_id,
         preview=preview,

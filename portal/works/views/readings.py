@@ -67,7 +67,7 @@ def readings(campaign_id: str) -> ResponseReturnValue:
     next_url = missing.following and url_for(".readings", campaign_id=campaign_id, after=missing.following)
     hint = None if READINGS.is_installed() else READINGS.install_hint
     page = render_page(
-        "readings",
+        "works/readings.html",
         act,
         campaign_id,
         found=missing,

@@ -62,7 +62,7 @@ def _render_review(campaign_id: str, member_id: str, form: ReturnListForm) -> Re
     names = db.fetch(member_names, [member_id]).get(member_id)
     may_change = act.may(Permission.works_return) and selected is not None and selected == history[0]
     page = render_page(
-        "staff",
+        "works/staff.html",
         act,
         campaign_id,
         list=view,
@@ -110,7 +110,7 @@ def own_work(campaign_id: str, number: int) -> ResponseReturnValue:
     """Show all fields of a work in the acting member's own list."""
     act = current_actor()
     work = db.read(get_row, act, **member_scope(act, campaign_id), number=number)
-    return render_page("work", act, campaign_id, work=work, chosen=None)
+    return render_page("works/work.html", act, campaign_id, work=work, chosen=None)
 
 
 _WORK_PATH = (
@@ -134,7 +134,7 @@ def _render_submitted_work(
     history = db.read(list_submission_history, act, **scope)
     remark = remarks.get(number)
     page = render_page(
-        "work",
+        "works/work.html",
         act,
         scope["campaign_id"],
         work=work,

@@ -78,7 +78,7 @@ def paste(campaign_id: str) -> ResponseReturnValue:
             return start_import(act, campaign_id, gettext("pasted table"), form.table.data.encode())
         except ReadError as error:
             read_error = error
-    page = render_page("paste", act, campaign_id, form=form, refused=read_error)
+    page = render_page("works/paste.html", act, campaign_id, form=form, refused=read_error)
     return page, 422 if form.errors or read_error else 200
 
 
@@ -144,7 +144,7 @@ def _render_preview(
     scope = member_scope(act, campaign_id)
     upload_preview = db.read(uploads.get_upload_preview, act, **scope, most=MAX_PREVIEW_ERRORS)
     page = render_page(
-        "preview",
+        "works/preview.html",
         act,
         campaign_id,
         preview=upload_preview,

@@ -78,7 +78,7 @@ KEEPING = {
     "signoffs/record_withdrawal.html": [Case("signoffs.record_withdrawal", "files")],
     "signoffs/sign_works.html": [Case("signoffs.upload_works", persona="manager")],
     "works/list_upload.html": [Case("works.check_list")],
-    "works/provide.html": [Case("signoffs.provide_works")],
+    "signoffs/provide_works.html": [Case("signoffs.provide_works")],
     "works/show.html": [Case("works.upload", persona="manager")],
 }
 KEEPING_NONE = {
