@@ -258,7 +258,7 @@ def mark_letter_abandoned(session: Session, act: Actor, *, letter_id: str) -> No
     """Mark the letter as abandoned, so that it can no longer be put to a vote or issued.
 
     This package cannot tell whether the letter is already issued, so views must call
-    `portal.signoffs.service.abandon_letter` instead.
+    `portal.signoffs.rounds.closing.abandon_letter` instead.
     """
     require_permission(act, Permission.letter_abandon)
     row = db.lock_row(session, Letter, letter_id)

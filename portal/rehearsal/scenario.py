@@ -277,7 +277,7 @@ def submit_works_file(
 ) -> SubmissionView:
     """Upload a works list, confirm the preview and submit it. Pass *result* if *data* is already parsed.
 
-    Raises `portal.works.formats.spreadsheet.ReadError`.
+    Raises `portal.table_imports.spreadsheets.table.ReadError`.
     """
     assert act.member_id is not None
     member_id = act.member_id

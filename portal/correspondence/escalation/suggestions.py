@@ -26,7 +26,7 @@ class EscalationStep(StrEnum):
 def suggest_escalation_steps(
     stage: str, demands: Sequence[DemandStatus]
 ) -> dict[EscalationStep, LazyMessage]:
-    """Return the suitable steps with their reasons. *stage* is a `portal.campaigns.service.Stage` value."""
+    """Return the suitable steps with their reasons. *stage* is a `portal.campaigns.models.Stage` value."""
     stage_reason = msg("This step is appropriate at the current stage.")
     if stage == "settlement":
         return {EscalationStep.terms: stage_reason}
