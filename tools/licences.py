@@ -71,6 +71,10 @@ def is_accepted(expression: str | None) -> bool:
 
 def render_licences_page() -> str:
     """Return the Markdown page."""
+    packages_by_licence: dict[str, list[str]] = {}
+    for name in list_pinned_packages():
+        link = f"[{name}](https://pypi.org/project/{name}/)"
+        packages_by_licence.setdefault(licence_of(metadata(name)) or "Unknown", []).append(link)
     lines = [
         "# Licences",
         "",
@@ -80,12 +84,9 @@ def render_licences_page() -> str:
         "that `tools/licences.py` does not accept.",
         "Before Python 3.14, `backports.zstd` (PSF-2.0) is also installed.",
         "",
-        "| Package | Licence |",
+        "| Licence | Packages |",
         "|---|---|",
-        *(
-            f"| [{name}](https://pypi.org/project/{name}/) | {licence_of(metadata(name))} |"
-            for name in list_pinned_packages()
-        ),
+        *(f"| {licence} | {', '.join(links)} |" for licence, links in sorted(packages_by_licence.items())),
     ]
     return "\n".join(lines) + "\n"
 
