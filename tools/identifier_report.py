@@ -133,13 +133,9 @@ def measure(kind: IdentifierFormat, how_many: int = NUMBERS) -> DetectionResult:
 def table(results: Iterable[DetectionResult]) -> list[str]:
     """Return the lines of the table in docs/reference/identifiers.md."""
     return [
-        "| Identifier | Substitutions | Caught | Transpositions | Caught |",
-        "|---|--:|--:|--:|--:|",
-        *(
-            f"| {result.name} | {result.changes.tried:,} | {result.changes.share} "
-            f"| {result.swaps.tried:,} | {result.swaps.share} |"
-            for result in results
-        ),
+        "| Identifier | Substitutions caught | Transpositions caught |",
+        "|---|--:|--:|",
+        *(f"| {result.name} | {result.changes.share} | {result.swaps.share} |" for result in results),
     ]
 
 

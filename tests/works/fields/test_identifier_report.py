@@ -97,12 +97,12 @@ def test_iswc_misses_only_errors_whose_weighted_difference_is_0_mod_10():
 
 def documented_table():
     """Return the lines of the table in the documentation."""
-    return re.findall(r"^\|.*(?:Caught|--:|%).*\|$", DOC.read_text("utf-8"), re.MULTILINE)
+    return re.findall(r"^\|.*(?:caught|--:|%).*\|$", DOC.read_text("utf-8"), re.MULTILINE)
 
 
 @pytest.mark.integration
 def test_documented_typo_detection_rates_match_measurements():
-    """Outside the soak, substitution counts scale exactly and transposition rates are approximate."""
+    """Outside the soak, substitution rates are exact and transposition rates are approximate."""
     count = NUMBERS if SOAK else SAMPLE_SIZE
     results = [measure(kind, count) for kind in KINDS]
     lines = documented_table()
@@ -110,9 +110,7 @@ def test_documented_typo_detection_rates_match_measurements():
         assert lines == table(results)
     assert lines[:2] == table([])
     for line, result in zip(lines[2:], results, strict=True):
-        name, tried, share, _, swaps = (cell.strip() for cell in line.strip("|").split("|"))
-        scale = NUMBERS // count
+        name, share, swaps = (cell.strip() for cell in line.strip("|").split("|"))
         assert name == result.name
-        assert tried == f"{result.changes.tried * scale:,}"
         assert share == result.changes.share
         assert float(swaps[:-2]) == pytest.approx(float(result.swaps.share[:-2]), abs=2.5)
