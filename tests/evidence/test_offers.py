@@ -428,4 +428,5 @@ def test_officer_is_told_of_exhibits_that_changed_during_signing(case):
     officer = case.scenario.officers[0]
     findings = db.read(check_round, officer, round_id=case.scenario.round.id, house=case.installation)
     warnings = [finding.message.render("en") for finding in findings if finding.code == "exhibits"]
-    assert [warning.partition(" was")[0] for warning in warnings] == ["Exhibit 1", "Exhibit 2", "Exhibit 5"]
+    assert [warning.partition(" was")[0] for warning in warnings] == ["Exhibit 2", "Exhibit 5"]
+    assert sum("Exhibit 1 was removed" in finding.message.render("en") for finding in findings) == 1

@@ -1,4 +1,4 @@
-"""An exhibit that is withheld after its letter was sealed is published only if staff confirm that."""
+"""An exhibit that is withheld after signing opened is issued or published only if someone confirms that."""
 
 from datetime import timedelta
 
@@ -11,6 +11,7 @@ from portal.core.errors import Conflict
 from portal.evidence import service
 from portal.letters import embargo
 from portal.letters import service as letters
+from portal.letters.issuance.service import reserve_issue
 from portal.letters.supplements import withdraw_name
 from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
@@ -100,3 +101,24 @@ def test_old_tab_confirms_only_the_warning_that_it_showed(case, action):
     assert response.status_code == 409
     assert "removed its name from the public page (Company 0, Inc.)" in response.text
     assert send(read_confirmation()).status_code == 303
+
+
+@CHANGES
+def test_exhibit_withheld_during_signing_is_issued_only_if_the_officer_keeps_it(app, change, arguments):
+    case = Campaign(app)
+    case.vote()
+    exhibit = db.fetch(service.load_exhibits, case.scenario.campaign_id)[1]
+    db.run(change, case.staff, exhibit_id=exhibit.id, **arguments)
+    with pytest.raises(Conflict, match=r"Exhibit 2 was .* after signing opened"):
+        case.reserve()
+    (question,) = case.list_questions()
+    (box,) = lxml.html.fromstring(case.read(case.staff)).xpath("//input[@name='keep']")
+    assert (box.get("value"), box.checked, "required" in box.attrib) == (question.target, False, True)
+    assert db.run(
+        reserve_issue,
+        case.staff,
+        letter_id=case.scenario.letter_id,
+        house=case.installation,
+        accept_empty_annex=True,
+        keep=[question.target],
+    ).reference

@@ -1,7 +1,9 @@
 """Ask the officer about each passage that may reveal a company or a work, and record the answers.
 
 A passage of the text, or of an exhibit that is printed as shown, must be kept before the letter is issued.
-One in another exhibit or in a signer's details is omitted unless it is kept. The caller checks access.
+So must an exhibit that staff removed or limited to the recipient after signing opened.
+A passage in another exhibit or in a signer's details is omitted unless it is kept.
+The caller checks access.
 """
 
 from __future__ import annotations
@@ -12,6 +14,7 @@ from typing import Any, Final
 
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, join_messages, msg, multilingual_message
+from portal.evidence.service import ExhibitView
 from portal.letters.issuance.edition_terms import EditionTerms
 from portal.letters.preflight.findings import PASSAGE, Finding
 from portal.letters.record import editions
@@ -43,6 +46,7 @@ class PassageReview:
 
     ``signoffs`` and ``company_names`` are by company. Nobody can keep a secret of the ``promised_ids``.
     ``told_ids`` has, for the number of each exhibit that is printed as shown, the companies that know this.
+    ``current_exhibits`` are the case's exhibits as they are now.
     """
 
     full: dict[str, Any]
@@ -52,12 +56,13 @@ class PassageReview:
     company_names: Mapping[str, Mapping[str, str]]
     promised_ids: Collection[str]
     keep: Collection[str]
+    current_exhibits: Sequence[ExhibitView]
     told_ids: Mapping[int, Collection[str]] = field(default_factory=dict)
 
     def apply(self) -> list[Finding]:
         """Write the omissions and the kept passages into ``full``, and return what was not kept."""
         self.full.setdefault("redacted", {})
-        findings = [*self._check_promises(), *self._check_text()]
+        findings = [*self._check_promises(), *self._check_text(), *self._check_withheld_exhibits()]
         if not uses_frozen_search(self.full):
             findings += [*self._omit_creators(), *self._check_exhibits(), *self._omit_signer_details()]
             findings += self._repeat_omissions()
@@ -143,6 +148,29 @@ class PassageReview:
             "“%(passage)s”",
             **params,
         )
+
+    def _check_withheld_exhibits(self) -> Iterator[Finding]:
+        """Ask about each exhibit that now has fewer readers. A supplement repeats an issued letter."""
+        if "supplements" in self.full:
+            return
+        current = {view.number: view for view in self.current_exhibits}
+        for exhibit in self.full["exhibits"]:
+            number, is_public = exhibit["number"], not exhibit.get("addressee_only")
+            if number not in current and (is_public or EditionKind.addressee in self.terms):
+                message = msg(
+                    "Exhibit %(n)s was removed after signing opened, but it stays in the letter unless the "
+                    "letter is sent for signature again.",
+                    n=number,
+                )
+            elif is_public and current[number].addressee_only:
+                message = msg(
+                    "Exhibit %(n)s was limited to the recipient after signing opened, but it stays in the "
+                    "public edition unless the letter is sent for signature again.",
+                    n=number,
+                )
+            else:
+                continue
+            yield Finding(PASSAGE, message, blocking=True, target=get_exhibit_target(number))
 
     def _omit_creators(self) -> Iterator[Finding]:
         """Omit the creators and URLs that name an unnamed company. Ask about guesses, once per company."""
@@ -277,6 +305,11 @@ class PassageReview:
     def _name_owners(self, mention: Mention) -> LazyMessage:
         owner_ids = sorted(mention.term.owner_ids & self.company_names.keys())
         return join_messages([multilingual_message(self.company_names[key]) for key in owner_ids])
+
+
+def get_exhibit_target(number: int) -> str:
+    """Return the ``target`` of the question about an exhibit that was withheld after signing opened."""
+    return digest_of([number, "withheld"])
 
 
 def _map_creator_texts(works: Sequence[ScheduledWork]) -> dict[str, str]:

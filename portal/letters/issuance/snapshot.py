@@ -15,6 +15,7 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.drafting.composition.brief import Publication
 from portal.evidence.offers import describe_accepted_offers, list_offered_titles
+from portal.evidence.service import load_exhibits
 from portal.letters.installation import Installation
 from portal.letters.issuance.edition_terms import Letter, load_edition_terms
 from portal.letters.issuance.passages import PassageReview
@@ -83,6 +84,7 @@ def build_reviewed_record(
         company_names=member_names(session, company_ids),
         promised_ids=list_promised_ids(session, campaign_id),
         keep=keep,
+        current_exhibits=load_exhibits(session, campaign_id) if full["exhibits"] else (),
         told_ids=map_told_ids(
             session, campaign_id, list_staying_exhibits(session, campaign_id, frozen.frame)
         ),

@@ -29,6 +29,7 @@ from portal.drafting.readiness.context import CheckResult, Severity
 from portal.drafting.readiness.signatory_checks import check_typed_signatories
 from portal.letters.installation import Installation
 from portal.letters.issuance import snapshot
+from portal.letters.issuance.passages import get_exhibit_target
 from portal.letters.preflight import disclosure, layout, publication
 from portal.letters.preflight.contents import LetterContents, count_contents
 from portal.letters.preflight.countries import check_countries
@@ -237,8 +238,10 @@ def review_round(session: Session, act: Actor, *, round_id: str, house: Installa
         *_check_withdrawals(session, round_id),
         *checked.findings,
         *_check_unconfirmed_names(session, frozen, checked.record),
-        *map(
-            _describe_changed_exhibit, frame.list_changed_exhibits(session, frozen.campaign_id, frozen.frame)
+        *(
+            _describe_changed_exhibit(number)
+            for number in frame.list_changed_exhibits(session, frozen.campaign_id, frozen.frame)
+            if all(finding.target != get_exhibit_target(number) for finding in checked.findings)
         ),
         *check_entries(session, act, checked.record, round_id),
         *(() if "supplements" in frozen.frame else _check_typed_signatories(frozen.document)),
