@@ -158,10 +158,10 @@ def _name_decision(campaign_id: str, scope: str, digest: str) -> str:
     return hash_token(digest_of([campaign_id, scope.split(), digest]))
 
 
-def find_secret_term(session: Session, campaign_id: str, value: Any) -> str | None:
-    """Return the first secret in a text or JSON *value*, even if the letter has it. Show it only to staff."""
+def list_secret_terms(session: Session, campaign_id: str, value: Any) -> list[str]:
+    """Return the secrets in a text or JSON *value*, even if the letter has them. Show them only to staff."""
     mentions = TermIndex(*list_terms(session, campaign_id)).find(value)
-    return mentions[0].term.text if mentions else None
+    return list(dict.fromkeys(mention.term.text for mention in mentions))
 
 
 def drop_unshareable(session: Session, campaign_id: str, text: str, reader_id: str) -> str:

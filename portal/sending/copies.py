@@ -9,7 +9,7 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.campaigns.sharing import find_secret_term
+from portal.campaigns.sharing import list_secret_terms
 from portal.core.actor import Actor
 from portal.drafting import service as drafting
 from portal.members.member_merge import map_merged_ids
@@ -52,11 +52,11 @@ def copy_with_settings(
     return letter
 
 
-def find_withheld_term(session: Session, letter_id: str) -> str | None:
-    """Return a name or title in the letter's text that its case withholds. Show it only to staff."""
+def list_withheld_terms(session: Session, letter_id: str) -> list[str]:
+    """Return the names and titles in the letter's text that its case withholds. Show them only to staff."""
     revision = drafting.load_latest_revision(session, letter_id)
     campaign_id = drafting.load_letter(session, letter_id).campaign_id
-    return find_secret_term(session, campaign_id, revision and revision.document.as_json())
+    return list_secret_terms(session, campaign_id, revision and revision.document.as_json())
 
 
 def _list_signers(

@@ -6,7 +6,7 @@ from flask import render_template
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.campaigns.sharing import find_secret_term
+from portal.campaigns.sharing import list_secret_terms
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
@@ -82,7 +82,7 @@ def _render_inquiry_page(inquiry_id: str, form: forms.InquiryAnswerForm) -> Resp
         member=db.fetch(roll_members, [view.member_id])[0],
         can_handle=current_actor().may(Permission.inquiry_handle),
         naming=db.fetch(find_naming, view.campaign_id, view.member_id),
-        withheld=current_actor().is_staff and db.fetch(find_secret_term, view.campaign_id, view.text),
+        withheld=current_actor().is_staff and db.fetch(list_secret_terms, view.campaign_id, view.text),
     )
     return page, form.status_code
 

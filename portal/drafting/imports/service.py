@@ -187,7 +187,7 @@ def copy_letter(
     """Create a letter from the latest revision of another, in any campaign, or from its working copy.
 
     With *readdress*, a copy for another recipient loses its references and salutation. Its brief then has
-    ``readdressed``.
+    ``readdressed``. A finished PDF cannot be readdressed, so such a copy always has only its subject.
     """
     require_permission(act, Permission.letter_create)
     names = campaigns.get_campaign(session, act, campaign_id).addressee["names"]
@@ -201,13 +201,10 @@ def copy_letter(
         )
         if original.pdf_file:
             document = attach_pdf(session, document, original.pdf_file)
-    text = document
-    if (
-        readdress
-        and not document.pdf
-        and names != campaigns.load_campaign(session, original.campaign_id).addressee["names"]
-    ):
-        text = _drop_recipient_blocks(document)
+    is_readdressed = names != campaigns.load_campaign(session, original.campaign_id).addressee["names"]
+    if is_readdressed and document.pdf:
+        document = replace(document, pdf=None, sections=dict.fromkeys(document.languages, ()))
+    text = _drop_recipient_blocks(document) if readdress and is_readdressed else document
     return _add_own_letter(session, act, campaign_id, text, {} if text == document else {"readdressed": True})
 
 

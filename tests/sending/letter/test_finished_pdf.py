@@ -296,12 +296,19 @@ def test_revision_must_have_the_recorded_file_and_text(office, files):
 
 
 @pytest.mark.usefixtures("same_text")
-def test_copy_for_another_recipient_keeps_the_pdf(office, files):
+def test_copy_keeps_the_pdf_only_for_the_same_recipient(site, office, files):  # noqa: F811
     document = upload_pdf(office.staff, office.letter.id, b"one", files)
+    same = db.run(copy_letter, office.staff, addressee={"names": {}}, letter_id=office.letter.id)
+    assert load_draft(office, same.id) == document
     addressee = {"names": {"en": "Port Office"}}
     copy = db.run(copy_letter, office.staff, addressee=addressee, letter_id=office.letter.id, readdress=True)
-    assert load_draft(office, copy.id) == document
+    assert (copy.pdf_file, copy.title) == (None, document.subject)
     assert "readdressed" not in copy.brief
+    editor = site.get(office.staff, f"/drafts/{copy.id}/edit")
+    assert ('type="file"' in editor, "keep the fees" in editor) == (True, False)
+    with pytest.raises(ValidationError):
+        load_draft(office, copy.id)
+    assert upload_pdf(office.staff, copy.id, b"two", files).pdf
 
 
 @pytest.mark.parametrize(
