@@ -142,10 +142,15 @@ def match_signers(
     matches = inspect_signers(session, act, letter, signers)
     errors = []
     for match in matches:
-        messages = [problem.sentence for problem in match.problems]
-        if ask and match.similar and not messages:
-            messages.append(match.describe_similar(act.language))
-        errors += [FieldError(match.signer.place or match.signer.company, text) for text in messages]
+        place = match.signer.place
+        errors += [FieldError(place or match.signer.company, problem.sentence) for problem in match.problems]
+        if ask and match.similar and not match.problems:
+            message = msg(
+                "%(question)s Specify its “member_id” (%(ids)s), or set “is_new” if it is another company.",
+                question=match.describe_similar(act.language),
+                ids=", ".join(member.id for member in match.similar),
+            )
+            errors.append(FieldError(f"{place}.company" if place else "company", message))
     if errors:
         raise ValidationError(errors)
     return matches

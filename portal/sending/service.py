@@ -293,16 +293,17 @@ def add_signer(
     future_letters: bool | None = None,
     account_choice: AccountChoice | None = None,
     missing_names: Mapping[MissingName, str] | None = None,
+    ask: bool = False,
 ) -> RollLine:
     """Add a company to an open vote and ask its signer to sign. An unknown company becomes a member.
 
     At Strict assurance, *about* is what the step-up proof is bound to. Raises `ValidationError`, or
-    `Conflict` if the vote has ended or the company is already on its roll.
+    `Conflict` if the vote has ended or the company is already on its roll. See `match_signers` for *ask*.
     """
     require_permission(act, Permission.round_change)
     view = signoffs.get_round(session, act, round_id=round_id)
     _lock_registry(session)
-    (match,) = match_signers(session, act, drafting.load_letter(session, view.letter_id), [signer], ask=False)
+    (match,) = match_signers(session, act, drafting.load_letter(session, view.letter_id), [signer], ask=ask)
     member_ids = get_or_create_members(session, act, [match])
     store_missing_names(session, act, missing_names or {}, member_ids)
     line = add_to_roll(session, act, round_id=view.id, member_id=member_ids[match.key], notify=False)

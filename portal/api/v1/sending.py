@@ -1,6 +1,6 @@
 """API operations that send a letter for signature and add a company to its vote."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime
 from typing import Annotated
@@ -33,7 +33,7 @@ from portal.letters.installation import Installation
 from portal.sending import service as sending
 from portal.sending.choices import LetterChoices, RequestOptions, RoundPlan
 from portal.sending.drafts import create_letter
-from portal.sending.matching import Match, match_signers
+from portal.sending.matching import match_signers
 from portal.sending.signers import MAX_SIGNERS, Signer
 from portal.signoffs.rounds.frame import list_issuer_ids
 from portal.signoffs.rounds.queries import get_roll
@@ -53,10 +53,15 @@ class SignerEntry(RequestModel):
         ShortText, Field(description="Empty for a shared mailbox. Whoever signs gives theirs.")
     ] = ""
     email: Annotated[str, Field(max_length=320)]
+    is_new: Annotated[
+        bool,
+        Field(description="Whether `company` becomes a new member even if it resembles an existing one."),
+    ] = False
 
     def to_signer(self, place: str = "") -> Signer:
         """Return the signer. *place* locates it in errors."""
-        return Signer(self.company.strip(), self.name.strip(), self.email.strip(), self.member_id, place)
+        company, name, email = self.company.strip(), self.name.strip(), self.email.strip()
+        return Signer(company, name, email, self.member_id, place, is_new=self.is_new)
 
 
 class ListedSigner(SignerEntry):
@@ -111,20 +116,6 @@ class AddedSigner(ResponseModel):
     names: Texts
     added_at: datetime
     notices: list[Notice] = Field(default_factory=list)
-
-
-def _list_match_notices(matches: Iterable[Match], language: str) -> list[Notice]:
-    """Return a notice, with the ids of the similar members, for each new company that resembles any."""
-    return [
-        Notice(
-            code="similar_member",
-            message=match.describe_similar(language).render(language),
-            count=len(match.similar),
-            examples=[member.id for member in match.similar],
-        )
-        for match in matches
-        if match.similar
-    ]
 
 
 def _list_unasked_notices(
@@ -191,7 +182,7 @@ def send_for_signature(
 ) -> SentLetter:
     """Publish a letter, open its vote and email each signer a personal link, all or nothing.
 
-    Unknown companies become members, with a `similar_member` notice if they resemble an existing one.
+    Unknown companies become members. Returns 422 if one resembles a member and lacks `is_new`.
 
     Send an `Idempotency-Key` so that a retry does not create a second
     letter. Sending the same draft again to the same signers returns the same vote even without one.
@@ -201,7 +192,7 @@ def send_for_signature(
     letter = _get_or_create_letter(session, act, body, house, imported)
     sealer = house.current().sealer
     signers = [entry.to_signer(f"signers.{index}") for index, entry in enumerate(body.signers)]
-    matches, issuers = match_signers(session, act, letter, signers, ask=False), None
+    matches, issuers = match_signers(session, act, letter, signers), None
     if any(entry.joint_issuer is not None for entry in body.signers):
         issuers = [
             match.key for match, entry in zip(matches, body.signers, strict=True) if entry.joint_issuer
@@ -230,7 +221,6 @@ def send_for_signature(
         notices=[
             *serialize_import_notices(letter, imported, act.language),
             *list_text_notices(session, act, view),
-            *_list_match_notices(matches, act.language),
             *_list_unasked_notices(session, letter, view.id, act.language),
         ],
         assignments=serialize_assignments(imported),
@@ -241,10 +231,9 @@ def send_for_signature(
 def add_signer(session: Session, act: Actor, round_id: Id, body: SignerEntry) -> AddedSigner:
     """Add a company to an open vote and email its signer. It counts towards the quorum from now on.
 
-    An unknown company becomes a member, with a `similar_member` notice if it resembles an existing one.
+    An unknown company becomes a member. Returns 422 if it resembles a member and lacks `is_new`.
     Returns 409 if the vote has ended or the company is already on the roll.
     """
-    match = sending.inspect_added_signer(session, act, round_id=round_id, signer=body.to_signer())
     with _reject_step_up():
-        roll_entry = sending.add_signer(session, act, round_id=round_id, signer=match.signer)
-    return AddedSigner.of(roll_entry, notices=_list_match_notices([match], act.language))
+        roll_entry = sending.add_signer(session, act, round_id=round_id, signer=body.to_signer(), ask=True)
+    return AddedSigner.of(roll_entry, notices=[])

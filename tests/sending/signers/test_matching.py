@@ -18,6 +18,7 @@ from portal.sending.matching import build_member_row, inspect_signers, match_sig
 from portal.sending.signers import Signer
 from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.rounds.frame import list_issuer_ids
+from tests.api.scenario import create_api_client
 from tests.bench.query_counter import count_queries
 from tests.support.member_import import import_members
 from tests.support.sending.link_visitor import JANE, Visitor, read_mail
@@ -163,18 +164,33 @@ def test_review_reports_similar_member_that_was_created_later(site, office):  # 
     assert '/signers">Check the companies' in page
 
 
-@pytest.mark.variation
-def test_api_creates_company_as_named_and_reports_similar_member(app, office):
+def test_api_rejects_a_similar_company_unless_it_is_declared_new(app, office):
+    token = db.run(
+        tokens.create_token,
+        office.staff,
+        name="CRM",
+        valid_for=timedelta(days=1),
+        scopes=[Scope.requests_write],
+    )
+    client = create_api_client(app, token.secret)
+
+    def assert_rejected(path, body, field, member):
+        response = client.post(path, json=body)
+        assert response.status_code == 422
+        (problem,) = response.json["problems"]
+        assert field in problem.values()
+        assert office.members[member] in str(problem)
+
     entry = {"company": "Acme Oy", "name": "Kim Vale", "email": JANE}
     deadline = (office.staff.at + timedelta(days=3)).isoformat()
     body = {"letter_id": office.letter.id, "signers": [entry], "rule": "1", "deadline": deadline}
-    sent = post_api(app, office, Scope.requests_write, "/letters/send", body)
+    assert_rejected("/api/v1/letters/send", body, "signers.0.company", "Acme, Inc.")
+    assert read_mail(JANE) == []
+    sent = client.post("/api/v1/letters/send", json={**body, "signers": [{**entry, "is_new": True}]}).json
+    path = f"/api/v1/rounds/{sent['id']}/signers"
     other = {**entry, "company": "Borealis", "email": "legal@delta.example"}
-    added = post_api(app, office, Scope.requests_write, f"/rounds/{sent['id']}/signers", other)
-    assert added["names"] == {"en": "Borealis"}
-    for response, name in ((sent, "Acme, Inc."), (added, "Delta Ltd")):
-        (notice,) = response["notices"]
-        assert (notice["code"], notice["examples"]) == ("similar_member", [office.members[name]])
+    assert_rejected(path, other, "company", "Delta Ltd")
+    assert client.post(path, json={**other, "is_new": True}).json["names"] == {"en": "Borealis"}
 
 
 @pytest.mark.variation
