@@ -177,7 +177,10 @@ def _has_default_countries(letter_review: Review) -> bool:
 
 def _build_form(act: Actor, letter_review: Review, submitted: MultiDict[str, str] | None) -> ReviewForm:
     """Return the form with the *submitted* values, and otherwise the letter's saved terms and options."""
-    form = ReviewForm(formdata=submitted, deadline=get_default_deadline())
+    document = letter_review.document
+    demands = () if letter_review.letter.supplements else document.demands(document.prevails)
+    deadline = get_default_deadline(demand.deadline for demand in demands if demand.deadline)
+    form = ReviewForm(formdata=submitted, deadline=deadline)
     form.entries = submitted or MultiDict()
     if terms := db.read(find_terms, act, letter_id=letter_review.letter.id):
         form.carry_terms(terms, act.at)

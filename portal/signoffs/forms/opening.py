@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, date, datetime, timedelta
 from typing import Any, Final
 
 from flask import request
@@ -28,6 +28,8 @@ from portal.web.jinja.filters import get_user_timezone
 
 DEFAULT_ROUND_DURATION: Final = timedelta(weeks=2)
 """The default length of a round."""
+_TIME_BEFORE_DEMAND: Final = timedelta(days=3)
+"""The time that the default deadline leaves to countersign and send a letter before a demand is due."""
 _MIN_TIME_TO_DEADLINE: Final = timedelta(days=2)
 """How far ahead an earlier deadline must be to be offered again."""
 CONDITION_KIND_LABELS: Final[Mapping[str, LazyMessage]] = {
@@ -198,10 +200,15 @@ def read_rule_editor(
     return editor
 
 
-def get_default_deadline() -> datetime:
-    """Return 17:00 in the user's time zone, `DEFAULT_ROUND_DURATION` from today."""
+def get_default_deadline(demand_dates: Iterable[date] = ()) -> datetime:
+    """Return 17:00 in the user's time zone, `DEFAULT_ROUND_DURATION` from today.
+
+    It is earlier if the letter could not then be sent before a future demand's date, but never today.
+    """
     five_pm = datetime.now(get_user_timezone()).replace(hour=17, minute=0, second=0, microsecond=0)
-    return five_pm + DEFAULT_ROUND_DURATION
+    today = five_pm.date()
+    limits = [day - today - _TIME_BEFORE_DEMAND for day in demand_dates if day > today]
+    return five_pm + max(min([DEFAULT_ROUND_DURATION, *limits]), timedelta(days=1))
 
 
 def list_hidden_rule_kinds(categories: Sequence[str], frame: Mapping[str, Any]) -> set[str]:

@@ -1,7 +1,7 @@
 """Review starts from the terms with which a letter was last sent or circulated."""
 
 import html
-from datetime import timedelta
+from datetime import date, timedelta
 
 import lxml.html
 import pytest
@@ -123,3 +123,20 @@ def test_advanced_opens_once_it_holds_a_choice(site, choice):  # noqa: F811
     assert lxml.html.fromstring(review).xpath("//details[not(@open)]//input[@name=$name]", name=name)
     review = press(site, review, 200, save_options="1", **choice)
     assert lxml.html.fromstring(review).xpath("//details[@open]//input[@name=$name][@checked]", name=name)
+
+
+@pytest.mark.parametrize(
+    ("demand_days", "signing_days"), [((30, 10), 7), ((-5, 10), 7), ((2,), 1), ((-5, 60), 14)]
+)
+def test_default_deadline_is_before_the_earliest_future_demand(site, office, demand_days, signing_days):  # noqa: F811
+    with time_machine.travel(office.staff.at, tick=False):
+        today = date.fromisoformat(read_review_form(open_review(site))["deadline"][0][:10]) - timedelta(
+            weeks=2
+        )
+        demands = "\n\n".join(
+            f"{number}. Reply to us. [by {today + timedelta(days=days)}]"
+            for number, days in enumerate(demand_days, 1)
+        )
+        office.edit("Yours sincerely,", f"{demands}\n\nYours sincerely,")
+        fields = read_review_form(site.get(office.staff, f"/drafts/{office.letter.id}/review"))
+    assert fields["deadline"] == [f"{today + timedelta(days=signing_days)}T17:00"]
