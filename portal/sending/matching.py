@@ -97,10 +97,10 @@ class Match:
         )
 
 
-def build_member_row(signer: Signer, country: str = "JP") -> MemberRow:
-    """Return the registry entry for a signer's company that is not a member yet."""
+def build_member_row(signer: Signer) -> MemberRow:
+    """Return the registry entry for a signer's company that is not a member yet. Its country is unknown."""
     names = {"ja" if is_japanese(signer.company) else "en": " ".join(signer.company.split())}
-    return MemberRow(names=names, country=country, contact_email=signer.email)
+    return MemberRow(names=names, country="", contact_email=signer.email)
 
 
 def inspect_signers(

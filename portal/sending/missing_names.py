@@ -15,7 +15,6 @@ from portal.members.names import printed_name
 from portal.members.registry.service import (
     add_association_name,
     edit_member,
-    get_default_country,
     load_member,
 )
 from portal.members.registry.validation import MemberRow, get_member_row_errors
@@ -46,22 +45,26 @@ def _find_missing_name(
     return None
 
 
-def find_missing_company_name(
-    session: Session, match: Match, languages: Collection[str]
-) -> MissingName | None:
-    """Return the name that the company lacks, if any. Only a company in Japan needs a Japanese name."""
-    country = match.member.country if match.member else get_default_country(session)
-    return _find_missing_name(match.key, match.names, languages, expects_japanese=country == "JP")
+def find_missing_company_name(match: Match, languages: Collection[str]) -> MissingName | None:
+    """Return the name that the company lacks, if any. Only a member in Japan needs a Japanese name."""
+    expects_japanese = match.member is None or match.member.country == "JP"
+    return _find_missing_name(match.key, match.names, languages, expects_japanese=expects_japanese)
 
 
 def list_missing_names(review: Review) -> list[MissingName]:
     """Return the missing names, starting with the association's, unless a supplement has frozen them."""
     senders = [] if review.letter.supplements else [review.frame["association"]["names"]]
     languages = review.document.languages
+    new_keys = {match.key for match in review.matches if match.member is None}
     found = [
         *(_find_missing_name(ASSOCIATION_KEY, names, languages, expects_japanese=True) for names in senders),
         *(
-            _find_missing_name(line.member_id, line.names, languages, expects_japanese=line.country == "JP")
+            _find_missing_name(
+                line.member_id,
+                line.names,
+                languages,
+                expects_japanese=line.country == "JP" or line.member_id in new_keys,
+            )
             for line in review.lines
             if line.member_id not in review.asked
         ),

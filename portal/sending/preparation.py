@@ -15,7 +15,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import working_copy
 from portal.drafting.discussion.discarded import reopen_discarded
-from portal.members.registry.service import create_member, edit_member, get_default_country
+from portal.members.registry.service import create_member, edit_member
 from portal.members.registry.validation import MemberRow, get_member_row_errors
 from portal.sending.drafts import to_campaign_title
 from portal.sending.matching import Match, build_member_row
@@ -26,9 +26,9 @@ from portal.signoffs.rounds.queries import list_letter_rounds
 
 def get_or_create_members(session: Session, act: Actor, matches: Iterable[Match]) -> dict[str, str]:
     """Return the member ids by `Match.key`, creating the companies that are new."""
-    country, ids = get_default_country(session), {}
+    ids = {}
     for match in matches:
-        row = replace(build_member_row(match.signer, country), reading=match.reading)
+        row = replace(build_member_row(match.signer), reading=match.reading)
         named = replace(row, contact_name=match.signer.name)
         # The registry is stricter about a person's name than a request is, and must not stop the letter.
         if not (match.member or get_member_row_errors(named, require_reading=False)):

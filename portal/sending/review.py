@@ -13,8 +13,7 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.errors import ValidationError
-from portal.core.i18n.dates import get_babel_locale
-from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg, msg_plural, multilingual_message
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.document.document import Document
 from portal.drafting import service as drafting
@@ -28,7 +27,6 @@ from portal.letters.preflight.planned import build_planned_snapshot
 from portal.letters.record import editions, images
 from portal.letters.record import schema as records
 from portal.members.invitations.signers import list_removed_users
-from portal.members.registry.service import get_default_country
 from portal.notifications.daily_limit import count_sendable_today
 from portal.notifications.mailer import Mailer
 from portal.sending.matching import Match, build_member_row, match_signers
@@ -146,10 +144,9 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
     matches = match_signers(session, act, letter, signers, ask=False)
     aliases = {key: match.key for match in matches for key in (match.placeholder, match.full_placeholder)}
     member_ids = [match.key for match in matches if match.member]
-    country = get_default_country(session)
     lines = (
         *build_reachable_roll(session, letter, member_ids),
-        *(_build_new_line(match, country) for match in matches if match.member is None),
+        *(_build_new_line(match) for match in matches if match.member is None),
     )
     readings = {match.key: match.reading for match in matches}
     lines = tuple(replace(line, reading=readings.get(line.member_id, line.reading)) for line in lines)
@@ -199,8 +196,8 @@ def _load_document(session: Session, act: Actor, letter: drafting.LetterView) ->
     return working_copy.parse_working_copy(session, act, letter_id=letter.id)
 
 
-def _build_new_line(match: Match, country: str) -> RollLine:
-    row = build_member_row(match.signer, country)
+def _build_new_line(match: Match) -> RollLine:
+    row = build_member_row(match.signer)
     language = next(iter(row.names))
     return RollLine(match.key, row.kind, row.names, language, "", "", row.country, row.weight, None, None, 0)
 
@@ -243,7 +240,6 @@ def check_review(
         *_check_accounts(session, review),
         *_check_removed_users(session, review),
         *(() if facts.open_round else _check_pending_requests(session, review)),
-        *_check_locations(session, review),
         *_check_list_coverage(session, review),
         *(_check_email(session, act, review, mail) if mail else ()),
     )
@@ -302,24 +298,6 @@ def _check_email(session: Session, act: Actor, review: Review, mail: Mailer) -> 
             needed=needed,
         )
         yield CheckResult("email", Severity.mind, message)
-
-
-def _check_locations(session: Session, review: Review) -> Iterator[CheckResult]:
-    """Warn if the letter would print the default country for companies that are not members yet."""
-    new_count = sum(match.member is None for match in review.matches)
-    prints_countries = review.frame.get("presentation", {}).get("locations")
-    if new_count and prints_countries and (country := get_default_country(session)):
-        message = msg_plural(
-            "%(n)s company is not in the member list yet, so %(country)s will be printed as its "
-            "country. If that is wrong, add it under “Members” before you send the letter.",
-            "%(n)s companies are not in the member list yet, so %(country)s will be printed as their "
-            "country. If that is wrong, add them under “Members” before you send the letter.",
-            new_count,
-            country=multilingual_message(
-                {code: get_babel_locale(code).territories[country] for code in LANGUAGES}
-            ),
-        )
-        yield CheckResult("locations", Severity.mind, message)
 
 
 def _check_list_coverage(session: Session, review: Review) -> Iterator[CheckResult]:

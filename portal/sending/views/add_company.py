@@ -131,7 +131,7 @@ def add_signer(round_id: str) -> ResponseReturnValue:
 
 def _find_missing_name(view: RoundView, match: Match) -> MissingName | None:
     """Return the name to prompt for, once it is clear which company is meant."""
-    return None if match.similar else db.fetch(find_missing_company_name, match, tuple(view.subject))
+    return None if match.similar else find_missing_company_name(match, tuple(view.subject))
 
 
 def _find_replaced_seat(match: Match) -> SeatView | None:

@@ -31,7 +31,6 @@ from portal.drafting.readiness.service import list_annex_doubts
 from portal.drafting.tracked_requests import NumberedRequest, list_requests
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
 from portal.members.registry.ordering import list_member_ids
-from portal.members.registry.service import get_default_country
 from portal.members.views.association import get_default_time_zone
 from portal.members.views.contacts import decide_name
 from portal.notifications.mailer import refresh_mailer
@@ -169,9 +168,7 @@ def _apply_button(
 
 
 def _has_default_countries(letter_review: Review) -> bool:
-    """Return True if a company would get the default country, or earlier releases may have assumed Japan."""
-    if not all(match.member for match in letter_review.matches) and db.fetch(get_default_country):
-        return True
+    """Return True if earlier releases may have assumed that a company is in Japan."""
     return any(line.country == "JP" and "ja" not in line.names for line in letter_review.lines)
 
 

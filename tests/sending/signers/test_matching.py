@@ -234,7 +234,7 @@ def test_change_signer_reports_other_uses_of_address_before_sending(site, office
     assert len(read_mail(email)) == 1
 
 
-def test_new_members_get_country_of_association(app, site, office):  # noqa: F811
+def test_new_members_get_country_of_association_unless_they_are_added_as_signers(app, site, office):  # noqa: F811
     def set_country(country, code=303):
         fields = {"name_en": "Harbour", "code": "HA", "contact": "office@ha.example", "language": "en"}
         fields |= {"calendar": "western", "order_rule": "alphabetical", "address_en": "1 Quay\nNorway"}
@@ -243,11 +243,11 @@ def test_new_members_get_country_of_association(app, site, office):  # noqa: F81
 
     assert [set_country("Atlantis", 422), set_country(""), set_country("France")] == ["", "NO", "FR"]
     assert re.search(r'name="country"[^>]*value="FR"', site.get(office.staff, "/members/new"))
-    assert office.review("Borealis, Kim Vale, kim@office.example").lines[0].country == "FR"
+    assert office.review("Borealis, Kim Vale, kim@office.example").lines[0].country == ""
     office.send([signer_for("Borealis")])
     db.run(import_members, office.staff, data=b"Company name,Country\nFig,\nOak,SE\nDelta GmbH,")
     post_api(app, office, Scope.members_write, "/members", {"names": {"en": "Elm"}})
-    assert sorted(office.column("SELECT country FROM member")) == [*["FR"] * 3, *["JP"] * 3, "SE"]
+    assert sorted(office.column("SELECT country FROM member")) == ["", *["FR"] * 2, *["JP"] * 3, "SE"]
 
 
 @pytest.mark.parametrize("form", ["CC", "cc", "NPC", "(Edms) Bpk", "Proprietary Limited"])
