@@ -17,6 +17,7 @@ from portal.letters import supplements
 from portal.members.models import Association
 from tests.application.small_app import client_of
 from tests.signoffs.scenario import AT
+from tests.support.disclosure import Campaign
 
 pytestmark = pytest.mark.integration
 
@@ -115,3 +116,23 @@ def test_rejected_demand_is_a_task_until_staff_follow_it_up(app_and_letter):
     assert "No pending tasks" not in page
     issued.run(escalation.start_follow_up_letter, deadline=date(2027, 9, 1), today=AT.date())
     assert "A demand has been rejected." not in staff.get("/").text
+
+
+def test_hints_about_withheld_names_are_shown_only_once_there_is_one(app):
+    case = Campaign(app)
+    case.open("1")
+    case.scenario.sign(0)
+    issue, client = case.issue(), client_of(app, case.staff)
+
+    def list_hints():
+        return [
+            "still shows any name that was removed"
+            in client.get(f"/campaigns/{issue.campaign_id}/next").text,
+            "If the subject has a withheld name" in client.get(f"/issues/{issue.id}/send").text,
+        ]
+
+    assert list_hints() == [False, False]
+    db.run(
+        supplements.withdraw_name, case.scenario.signatories[case.scenario.member_ids[0]], issue_id=issue.id
+    )
+    assert list_hints() == [True, True]

@@ -9,6 +9,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.errors import Conflict
+from portal.core.permissions import Role
 from portal.members.models import Member
 from portal.notifications import delivery
 from portal.notifications.models import Message
@@ -25,6 +26,7 @@ from tests.support.scenarios.office import LINES, Office
 from tests.support.scenarios.status_page import ACME, AOZORA, Status
 from tests.support.sending.fixtures import app, office, office_on_each_database
 from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, circulate, execute, read_mail
+from tests.support.staff import add_staff
 
 __all__ = ["app", "office", "office_on_each_database"]
 
@@ -80,6 +82,15 @@ def test_companies_without_comments_come_first_while_the_draft_is_out(app, offic
     status = Status(app, office)
     assert [status.cell(name, "Answer") for name in status.rows] == ["No comments yet", "Commented 1 comment"]
     assert list(status.open("?vote=missing").rows) == [AOZORA]
+
+
+@pytest.mark.integration
+def test_note_on_bounces_is_shown_only_to_those_who_can_set_up_checking(app, office):
+    office.send()
+    set_email_state(YAMADA, "sent")
+    assert "Bounces are not being checked" in Status(app, office).text
+    manager = add_staff("kit@ha.example", Role.case_manager)
+    assert "Bounces are not being checked" not in Status(app, replace(office, staff=manager)).text
 
 
 @pytest.mark.integration

@@ -9,6 +9,7 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
+from portal.campaigns.secrets import list_terms
 from portal.core.errors import ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.letter.recipient_lines import join_address_blocks, list_recipient_blocks
@@ -120,6 +121,7 @@ def send(issue_id: str) -> ResponseReturnValue:
         page = render_template(
             "correspondence/send.html",
             draft=draft,
+            has_secrets=bool(db.fetch(list_terms, draft.issue.campaign_id)[0]),
             has_removed_names=bool(db.fetch(list_removed_ids, draft.issue.campaign_id)),
             form=form,
             problems=result.problems,

@@ -21,6 +21,7 @@ from portal.correspondence.views.base import bp, get_association_date
 from portal.correspondence.visibility import has_signer_link, may_pursue_case
 from portal.drafting.docx import writer
 from portal.letters.preflight.publication import find_later_withholding
+from portal.letters.register.case_names import list_removed_ids
 from portal.members.views.association import get_default_time_zone
 from portal.signoffs.requests.scope import is_in_scope
 from portal.web.access import route
@@ -48,6 +49,7 @@ def steps(campaign_id: str) -> ResponseReturnValue:
         },
         why=suggest_escalation_steps(campaign.stage, demands),
         demands=demands,
+        has_removed_names=bool(db.fetch(list_removed_ids, campaign_id)),
         gate=db.read(mandates.get_negotiation_clearance, act, campaign_id=campaign_id),
     )
 

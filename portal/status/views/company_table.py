@@ -59,9 +59,7 @@ class CompanyTable:
     roll_ids: Collection[str]
     """The companies that were asked to sign the letter, if a row is from an issued supplement."""
     has_unchecked_email: bool
-    """Whether a row shows an email as sent while nobody checks for bounces."""
-    can_check_bounces: bool
-    """False with Microsoft Graph, whose mailbox the portal does not read."""
+    """Whether a row shows an email as sent while nobody checks for bounces. Graph cannot check them."""
 
     @property
     def has_search(self) -> bool:
@@ -197,8 +195,7 @@ def load_company_table(act: Actor, page: StatusPage) -> CompanyTable:
             if view and view.collects_late_signatures
         },
         roll_ids=_list_roll_ids(act, status.round, late_rounds.values()),
-        has_unchecked_email=has_unchecked_email,
-        can_check_bounces=has_unchecked_email and not current_installation().current().settings.uses_graph,
+        has_unchecked_email=has_unchecked_email and not current_installation().current().settings.uses_graph,
     )
 
 
