@@ -106,6 +106,14 @@ def get_current_check(session: Session, campaign_id: str) -> Check | None:
     return None if row is None else Check(*row)
 
 
+def has_match(session: Session, check: Check, member_id: str, work: WorkRow | None = None) -> bool:
+    """Return True if *check* matched *work* or, without it, any of a member's. The caller checks access."""
+    query = sa.select(ListMatch.number).filter_by(check_id=check.id, member_id=member_id)
+    if work and check.kinds is not None:  # 0.3 stored other fingerprints.
+        query = query.filter_by(fingerprint=get_fingerprint(work))
+    return session.scalar(query.limit(1)) is not None
+
+
 def list_counted(
     session: Session, check_id: str, as_of: datetime, member_id: str | None = None
 ) -> dict[str, set[str]]:

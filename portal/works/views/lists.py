@@ -147,9 +147,8 @@ def get_error_location(problem: FieldError) -> str | LazyMessage:
 def _handle_work_form(campaign_id: str, number: int | None) -> ResponseReturnValue:
     act = current_actor()
     scope = member_scope(act, campaign_id)
-    initial = (
-        {} if number is None else WorkForm.get_initial_data(db.read(get_row, act, **scope, number=number).row)
-    )
+    work = None if number is None else db.read(get_row, act, **scope, number=number).row
+    initial = WorkForm.get_initial_data(work) if work else {}
     form = WorkForm(data={**initial, "version": db.read(get_works_list, act, **scope).version}).prepare(
         for_statement=is_for_statement(act, campaign_id)
     )
@@ -168,7 +167,9 @@ def _handle_work_form(campaign_id: str, number: int | None) -> ResponseReturnVal
         template = "works/row_inline.html"
         form.add_id_suffix(f"-{number}")  # Several rows can be edited at once.
     remark = _remarks_by_row(db.read(list_own_remarks, act, **scope)).get(number or 0)
-    page = render_page(template, act, campaign_id, form=form, number=number, problems=problems, remark=remark)
+    page = render_page(
+        template, act, campaign_id, form=form, number=number, work=work, problems=problems, remark=remark
+    )
     return page, status if form.errors or problems else 200
 
 

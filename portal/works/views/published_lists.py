@@ -34,6 +34,7 @@ from portal.web.installation import current_temp_files
 from portal.web.responses import flash_and_redirect, make_download_response
 from portal.works.fields.columns import WorkField
 from portal.works.fields.schema import FIELD_LABELS
+from portal.works.fields.work import WorkRow
 from portal.works.formats.spreadsheet_export import work_to_cells, write_safe_csv
 from portal.works.forms import PublishedListForm
 from portal.works.published_lists import reading, service, tasks
@@ -55,9 +56,15 @@ _CSV_HEADER: Final = (
 
 
 @bp.app_template_global()
-def current_check(campaign_id: str) -> service.Check | None:
-    """Return the campaign's latest check against a published list, if any."""
-    return db.fetch(service.get_current_check, campaign_id)
+def current_check(
+    campaign_id: str, *, if_matched: bool = False, work: WorkRow | None = None
+) -> service.Check | None:
+    """Return the campaign's latest check against a published list, if any.
+
+    With *if_matched*, it must have matched *work* or, without that, any work of the acting member.
+    """
+    check, member_id = db.fetch(service.get_current_check, campaign_id), current_actor().member_id or ""
+    return None if check and if_matched and not db.fetch(service.has_match, check, member_id, work) else check
 
 
 @route(bp, _PATH, Permission.works_read)

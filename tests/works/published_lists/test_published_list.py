@@ -141,6 +141,19 @@ def test_signer_confirms_possible_match_from_emailed_link(app, office, tmp_path,
     assert site.export(client)["Harbour Lights"] == "Confirmed match"
 
 
+def test_edit_form_warns_about_losing_a_match_only_if_the_work_has_one(site):
+    jane = site.jane
+    submission = db.read(get_works_list, jane.act, **jane.scope).submission
+    db.run(
+        return_submission, site.office.staff, **jane.scope, submission_id=submission.id, reason="Incomplete."
+    )
+    pages = [jane.client.get(f"{jane.home}/rows/{number}") for number in (1, 3)]
+    assert [(page.status_code, "removes any match" in page.text) for page in pages] == [
+        (200, True),
+        (200, False),
+    ]
+
+
 def test_possible_match_counts_only_if_its_owner_has_confirmed_it_since_the_round_opened(site):
     jane, match_key, hour = site.jane, site.get_key(site.jane), timedelta(hours=1)
     round_opened_at = jane.act.at + hour
