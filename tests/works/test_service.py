@@ -12,6 +12,7 @@ from portal import db
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.permissions import POLICY, Permission, Role
+from portal.members.registry.service import load_member
 from portal.works.claims.service import list_visible_claims, list_work_claims, mark_joint, settle_claims
 from portal.works.dto import ListView
 from portal.works.fields.columns import WorkField
@@ -132,6 +133,14 @@ def test_rows_can_be_appended_to_or_replace_the_draft(scenario):
 def test_preview_reports_line_numbers_of_repeated_works(scenario):
     upload(scenario, scenario.one, "題名,年\nあ,2001\nい,\nア,2001\n".encode())
     assert db.read(get_upload_preview, scenario.one, **scenario.scope(scenario.one)).repeated == ((2, 4),)
+
+
+def test_ownership_notice_needs_an_owner_other_than_the_member(scenario):
+    name, *_others = db.fetch(load_member, scenario.one.member_id).names.values()
+    for owner, codes in ((name.upper(), []), ("Gull Ltd", ["ownership"])):
+        upload(scenario, scenario.one, f'Title,Owner\nFog,"{name}"\nDew,"{owner}"\nIce,\n'.encode())
+        report = db.read(get_upload_preview, scenario.one, **scenario.scope(scenario.one)).report
+        assert [notice.code for notice in report.notices] == codes
 
 
 def test_work_fields_round_trip_through_draft_and_submission(scenario):

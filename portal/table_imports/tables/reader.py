@@ -151,7 +151,8 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
     selection = RowSelection(grid, blocks, matcher, choices.answers)
     if choices.header_row is None:
         selection.report_rows_above(header)
-    grid = _fill_ditto_marks(grid, blocks, selection.marked)
+    for skipped in (selection.marked, selection.duplicates):
+        grid = _fill_ditto_marks(grid, blocks, skipped)
     runs = _find_runs(blocks, selection.reasons)
     lines = _join([grid.lines[rows] for _, rows in runs])
     if len(lines) > schema.max_rows:

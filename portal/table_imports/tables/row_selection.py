@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from itertools import pairwise
 from typing import Final
@@ -15,6 +16,7 @@ from portal.table_imports.tables.header import count_texts
 from portal.table_imports.tables.headings import HeadingMatcher
 from portal.table_imports.tables.report import HEADER_ROW, SkippedRow
 from portal.table_imports.tables.skipped_rows import ROW_NUMBER, find_non_data_rows
+from portal.table_imports.tables.values.text import is_ditto
 
 _OPTIONS: Final = (("include", msg("Import these rows")), ("skip", msg("Skip these rows")))
 _MAX_LISTED_LINES: Final = 10
@@ -24,7 +26,8 @@ _MAX_TEXT_LENGTH: Final = 120
 class RowSelection:
     """The rows to skip, with their reasons by grid index, and the notices and questions about them.
 
-    ``marked`` has the indexes of those that are skipped because they are hidden or crossed out.
+    ``marked`` has the indexes of those that are skipped because they are hidden or crossed out, and
+    ``duplicates`` of those that are skipped because they repeat a row.
     """
 
     def __init__(
@@ -39,6 +42,9 @@ class RowSelection:
         non_data = set(self.reasons)
         self._ask_about_marked_rows()
         self.marked = self.reasons.keys() - non_data
+        if matcher.schema.skips_duplicates:
+            self._ask_about_duplicates(blocks)
+        self.duplicates = self.reasons.keys() - non_data - self.marked
 
     def list_skipped(self) -> tuple[SkippedRow, ...]:
         """Return the skipped rows in file order."""
@@ -130,6 +136,30 @@ class RowSelection:
             )
             reasons = dict.fromkeys(struck, msg("Crossed-out row"))
             self._ask("struck-rows", message, msg("Import the crossed-out rows?"), reasons, "skip")
+
+    def _ask_about_duplicates(self, blocks: Sequence[Block]) -> None:
+        """Compare skipped columns and link targets too, because they may be all that tells two rows apart."""
+        grid, links = self._grid, defaultdict[int, list[str]](list)
+        for (line, _position), target in sorted(grid.links.items()):
+            links[line].append(target)
+        first_rows: dict[tuple[str, ...], dict[tuple[str, ...], int]] = {}
+        reasons = {}
+        for block in blocks:
+            headings = get_row(grid, block.header)
+            order = sorted(range(len(headings)), key=headings.__getitem__)
+            seen = first_rows.setdefault(tuple(sorted(headings)), {})
+            columns = [grid.columns[position][block.rows.start : block.rows.stop] for position in order]
+            for index, row in zip(block.rows, zip(*columns, strict=True), strict=True):
+                if index not in self.reasons:
+                    first = seen.setdefault((*row, *links.get(grid.lines[index], ())), index)
+                    if first != index and not any(map(is_ditto, row)):
+                        reasons[index] = msg("Same as line %(line)s", line=grid.lines[first])
+        if reasons:
+            message = msg(
+                "Some rows are identical to an earlier row (rows: %(lines)s).",
+                lines=self._format_lines(reasons),
+            )
+            self._ask("duplicate-rows", message, msg("Import the duplicate rows?"), reasons, "skip")
 
     def _ask(
         self,

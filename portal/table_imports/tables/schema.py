@@ -43,6 +43,7 @@ class TableSchema:
     ``required`` lists groups of field keys: a usable table has a column for one field of each group.
     ``default_order`` gives the fields by position for a table without a header, if there is such a rule.
     ``matcher`` replaces `HeadingMatcher` for a type whose headings need more than synonyms.
+    With ``skips_duplicates``, a row that equals an earlier one in every column is skipped by default.
     """
 
     name: str
@@ -52,3 +53,4 @@ class TableSchema:
     max_bytes: int
     default_order: Sequence[str] = ()
     matcher: type[HeadingMatcher] | None = None
+    skips_duplicates: bool = False

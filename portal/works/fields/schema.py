@@ -316,4 +316,5 @@ WORKS_SCHEMA: Final = TableSchema(
     max_rows=MAX_ROWS,
     max_bytes=MAX_BYTES,
     matcher=_WorksHeadingMatcher,
+    skips_duplicates=True,
 )

@@ -33,6 +33,7 @@ from portal.works.fields.columns import (
 )
 from portal.works.fields.identifiers import Identifier
 from portal.works.fields.work import KIND_LABELS, LISTING_LABELS, RIGHT_LABELS, ROLE_LABELS, WorkListing
+from portal.works.formats.confidential_remarks import HeadingMeaning, classify_heading, says_confidential
 from portal.works.matching.identity import is_filler
 
 MAX_QUESTIONS_PER_COLUMN: Final = 12
@@ -135,11 +136,12 @@ def withhold_confidential_rows(
     ]
     if not found:
         return
+    _index, _listing, heading, text = found[0]
     prompt = msg_plural(
         "Withhold %(n)s work that the file marks as confidential (“%(text)s”)?",
         "Withhold %(n)s works that the file marks as confidential (such as “%(text)s”)?",
         len(found),
-        text=found[0][3][:80],
+        text=(text if says_confidential(text) else f"{heading}: {text}")[:80],
     )
     key = "confidential-rows"
     answer = "no" if choices.answers.get(key) == "no" else "yes"
@@ -173,7 +175,7 @@ class _ColumnResolver:
             if column in _FREE_TEXT_FIELDS:
                 self._empty_placeholders(column)
             elif column in {WorkField.territories, WorkField.share}:
-                self._warn_about_negations(column)
+                self._reject_negations(column)
             if column in {WorkField.published, WorkField.since, WorkField.until}:
                 self._resolve_dates(column)
             elif column is WorkField.consent:
@@ -296,17 +298,17 @@ class _ColumnResolver:
                 self.result.warnings.append((index, column, message))
         self.cells[column] = filled
 
-    def _warn_about_negations(self, column: WorkField) -> None:
-        """Warn about "none", because the empty value that it gives does not mean "no rights"."""
-        messages = {
-            text: msg(
-                "“%(text)s” was treated as blank. If you hold no rights in this work, remove it from "
-                "the list.",
+    def _reject_negations(self, column: WorkField) -> None:
+        """Reject "none" unless the user ignores it, because an empty value claims the work without limit."""
+        texts = self._find_marks(column, is_negation)
+        self._ignore(column, self._ask_about_words(column, texts, _IGNORE_OPTION))
+        for index, text in self._find_cells(column, texts):
+            message = msg(
+                "“%(text)s” suggests that you hold no rights in this work. Remove the work or correct "
+                "this value.",
                 text=text,
             )
-            for text in self._find_marks(column, is_negation)
-        }
-        self._warn(column, messages)
+            self.result.invalid.append((index, column, message))
 
     def _empty_placeholders(self, column: WorkField) -> None:
         """Empty the placeholders of a free-text column, except those that could be meant literally."""
@@ -425,6 +427,8 @@ class _ColumnResolver:
         # Under a heading such as "Confidential", "yes" and "no" may be reversed. The heading is not known
         # here if only a later header row has the column.
         is_negated = column not in self.table.layout.fields or not names.isdisjoint(_NEGATED_HEADINGS)
+        if names.isdisjoint(_CLEAR_HEADINGS):
+            is_negated |= classify_heading(heading) not in {None, HeadingMeaning.permission}
         is_chosen = (
             self.choices.columns is not None or normalize_header(heading) in self.choices.saved_columns
         )

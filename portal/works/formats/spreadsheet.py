@@ -14,7 +14,7 @@ import re
 import unicodedata
 import zipfile
 import zlib
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import compress
 from statistics import median_low
@@ -29,7 +29,7 @@ from portal.table_imports.tables.headings import Exactness, HeadingMatcher, norm
 from portal.table_imports.tables.reader import MappedTable, open_source
 from portal.table_imports.tables.report import ImportReport
 from portal.table_imports.tables.saved_choices import select_saved_columns
-from portal.table_imports.tables.values.text import is_negation
+from portal.table_imports.tables.values.text import fold_text, is_negation, is_placeholder
 from portal.works.fields.cell_parsers import parse_listing
 from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import (
@@ -49,7 +49,12 @@ from portal.works.formats.column_rules import (
     restrict_listings,
     withhold_confidential_rows,
 )
-from portal.works.formats.confidential_remarks import may_be_confidential, says_confidential
+from portal.works.formats.confidential_remarks import (
+    HeadingMeaning,
+    classify_heading,
+    may_be_confidential,
+    says_confidential,
+)
 from portal.works.formats.default_kind import apply_default_kind
 from portal.works.formats.progress import RowProgressCallback, ignore_progress
 from portal.works.formats.row_validation import RawInvalidRow, RowProblem, RowValidator
@@ -140,6 +145,7 @@ class ReadResult:
     ``ignored_cells`` gives, by line, the cells of valid rows that were not read. ``options`` are the user's.
     ``fields`` are all that were read, including those that only a later header row names.
     ``marked`` holds what could be read of the rows that were skipped as hidden or crossed out.
+    ``owners`` has the distinct cells of the skipped columns that name owners.
     """
 
     rows: WorkColumns
@@ -155,6 +161,7 @@ class ReadResult:
     options: WorksImportOptions = field(default_factory=WorksImportOptions)
     fields: frozenset[WorkField] = frozenset()
     marked: Sequence[WorkRow] = ()
+    owners: frozenset[str] = frozenset()
 
     @property
     def columns(self) -> frozenset[WorkField]:
@@ -246,6 +253,12 @@ def read_works_file(
         wanted,
         frozenset(resolved.cells),
         _read_marked_rows(source.grid, table.marked, choices) if table.marked and mapping.has_title else (),
+        frozenset(
+            text
+            for heading, key, cells in zip(report.headings, report.fields, source.grid.columns, strict=True)
+            if not key and _OWNERSHIP_HEADING.search(heading)
+            for text in cells[report.header_row + 1 :]
+        ),
     )
 
 
@@ -279,7 +292,7 @@ def _find_long_lines(grid: Grid, header_row: int) -> frozenset[int]:
 
 
 def _check_ignored_columns(grid: Grid, report: ImportReport) -> Iterator[Notice]:
-    """Point out a skipped column that has identifiers, names owners or answers a question about listing."""
+    """Point out a skipped column that has identifiers or names owners."""
     for position, key in enumerate(report.fields):
         cells = () if key else grid.columns[position][report.header_row + 1 :]
         if _IDENTIFIER_HEADING.search(report.headings[position]) and any(cells):
@@ -297,15 +310,6 @@ def _check_ignored_columns(grid: Grid, report: ImportReport) -> Iterator[Notice]
                 column=report.headings[position][:60],
             )
             yield Notice("ownership", message)
-        mark = find_listing_mark(cells) if _LISTING_HEADING.search(report.headings[position]) else ""
-        if mark and not (_is_confidential(mark) or _list_secrecy_ticks(report.headings[position], cells)):
-            message = msg(
-                "The skipped column “%(column)s” contains “%(text)s”. Check whether works with this "
-                "value may be listed in the letter.",
-                column=report.headings[position] or position + 1,
-                text=mark,
-            )
-            yield Notice("ignored-listing-column", message)
 
 
 _OWNERSHIP_HEADING: Final = re.compile(
@@ -313,10 +317,6 @@ _OWNERSHIP_HEADING: Final = re.compile(
 )
 _IDENTIFIER_HEADING: Final = re.compile(
     r"is(?:bn|sn|mn|rc|wc)|(?<![a-z])(?:isan|eidr|doi|asin|gtin|ean|upc|barcode|jasrac)(?![a-z])",
-    re.IGNORECASE,
-)
-_LISTING_HEADING: Final = re.compile(
-    r"掲載|公開|公表|秘|\blist|\bpublic\b|\bpublish\b|disclos|confiden|vertraulich|secret|embargo|\bnda\b",
     re.IGNORECASE,
 )
 _NAME_HEADING: Final = re.compile(
@@ -331,7 +331,6 @@ _CONFIDENTIAL_MARKS: Final = frozenset(
     )
     for spelling in (word, word.capitalize(), word.title(), word.upper())
 )
-_SECRECY_HEADING: Final = re.compile(r"(?i)\bnda\b|embargo|secret\b|confiden|vertraulich|秘密|機密|社外秘")
 _TICKS: Final = frozenset({"yes", "y", "true", "1", "x", "ja", "○", "〇", "✓", "✔", "はい", "有", "あり"})
 _REFERS_BELOW: Final = re.compile(r"(?i)以下|下記|ここから|\bbelow\b|\bfollowing\b")
 _TITLE_NOTE: Final = re.compile(r"\S\s?[(（\[［【〔※]([^(（\[［【〔※]{2,40})$")
@@ -340,12 +339,6 @@ _TITLE_NOTE: Final = re.compile(r"\S\s?[(（\[［【〔※]([^(（\[［【〔※
 
 def _is_confidential(text: str) -> bool:
     return text in _CONFIDENTIAL_MARKS or says_confidential(text)
-
-
-def _list_secrecy_ticks(heading: str, cells: Iterable[str]) -> set[str]:
-    """Return the *cells* that answer yes to a heading such as "Under NDA"."""
-    answers = set(cells) if _SECRECY_HEADING.search(heading) else ()
-    return {text for text in answers if text.strip().casefold() in _TICKS}
 
 
 def _find_confidential_rows(grid: Grid, table: MappedTable) -> dict[int, tuple[str, str]]:
@@ -357,7 +350,7 @@ def _find_confidential_rows(grid: Grid, table: MappedTable) -> dict[int, tuple[s
     for position, (heading, key) in enumerate(zip(table.layout.headings, table.layout.fields, strict=True)):
         column = grid.columns[position]
         is_searched = key in TITLE_FIELDS if key else not _NAME_HEADING.fullmatch(heading)
-        ticks = set() if key else _list_secrecy_ticks(heading, column)
+        ticks = set() if key else _list_restricting_answers(heading, column[table.layout.header_row + 1 :])
         if not (ticks or (is_searched and may_be_confidential("\n".join(column)))):
             continue
         texts = set(filter(may_be_confidential, set(column)))
@@ -380,7 +373,7 @@ def _find_confidential_rows(grid: Grid, table: MappedTable) -> dict[int, tuple[s
 _NEGATED_HEADINGS: Final = tuple(load_synonyms("negated_columns"))
 _CLEAR_HEADINGS: Final = frozenset(load_synonyms("columns")).difference(_NEGATED_HEADINGS)
 _NOT_CONFIDENTIAL: Final = frozenset(
-    {"no", "n", "false", "0", "-", "ー", "×", "✕", "✗", "☐", "いいえ", "public", "公開"}
+    {"no", "n", "nein", "false", "0", "-", "ー", "×", "✕", "✗", "☐", "いいえ", "public", "公開"}
 )
 """The answers under "Confidential" that restrict nothing. "x" is absent, because it can be a tick."""
 
@@ -407,11 +400,40 @@ def find_restrictions(grid: Grid, table: MappedTable) -> Iterator[tuple[int, Wor
                 yield index, listing, heading, texts[line]
 
 
-def find_listing_mark(cells: Sequence[str]) -> str:
-    """Return the first value of a column that holds only a few short answers, such as yes and no."""
-    texts = [text for text in dict.fromkeys(cells) if text.strip()]
-    are_answers = len(texts) <= 4 and all(re.fullmatch(r"[01]|\D{1,5}", text) for text in texts)
-    return texts[0] if texts and are_answers else ""
+_LISTING_WORDS: Final = frozenset(load_synonyms("listing"))
+_CROSSES: Final = frozenset("×✕✗")
+_ANSWERS: Final = _TICKS | _NOT_CONFIDENTIAL - {"-", "ー"} | {"なし", "無", "maybe", "tbd", "未定", "保留"}
+
+
+def _list_restricting_answers(heading: str, cells: Sequence[str]) -> set[str]:
+    """Return the *cells* that do not clearly allow listing, if they answer a heading such as "OK to publish".
+
+    If the heading does not show whether yes or no allows it, that is every answer.
+    """
+    meaning = classify_heading(heading)
+    if meaning is None:
+        return set()
+    words = {text: unicodedata.normalize("NFKC", text).casefold().strip() for text in set(cells)}
+    words = {text: word for text, word in words.items() if word and word != heading.casefold()}
+    answers = {text for text, word in words.items() if word in _ANSWERS or fold_text(word) in _LISTING_WORDS}
+    others = {text for text in words.keys() - answers if not is_placeholder(text)}
+    has_numbers = any(words[text].isdecimal() for text in others)
+    if has_numbers or sum(map(answers.__contains__, cells)) <= sum(map(others.__contains__, cells)):
+        # The column holds other data too, such as magazines or counts, where "none" and 0 answer nothing.
+        words = {text: words[text] for text in answers if not (is_negation(text) or words[text] == "0")}
+        if meaning is not HeadingMeaning.secrecy:
+            words = {text: word for text, word in words.items() if word != "1"}
+    return {text for text, word in words.items() if not _allows_listing(meaning, word)}
+
+
+def _allows_listing(meaning: HeadingMeaning, word: str) -> bool:
+    if meaning is HeadingMeaning.permission:
+        is_tick = word in _TICKS and word != "x"
+        return is_tick or _read_cell(word, is_negated=False, is_clear=True) is WorkListing.public
+    # A cross under "Do not list" can be the mark that forbids it.
+    if meaning is HeadingMeaning.unclear or (meaning is HeadingMeaning.prohibition and word in _CROSSES):
+        return False
+    return _read_cell(word, is_negated=True, is_clear=True) is WorkListing.public
 
 
 def _read_cell(text: str, *, is_negated: bool, is_clear: bool) -> WorkListing:

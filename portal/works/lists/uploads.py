@@ -28,6 +28,7 @@ from portal.core.gc_pause import pause_gc
 from portal.core.i18n.messages import LazyMessage, message_from_json, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
+from portal.members.registry.service import load_member
 from portal.table_imports.spreadsheets.table import ReadOptions
 from portal.table_imports.tables.report import ImportReport
 from portal.table_imports.tables.saved_choices import build_saved_key
@@ -37,6 +38,7 @@ from portal.table_imports.tables.serialization import (
     report_from_json,
     report_to_json,
 )
+from portal.table_imports.tables.values.text import fold_text
 from portal.works import remarks
 from portal.works.dto import UploadPreview, UploadView
 from portal.works.fields.columns import TITLE_FIELDS, ColumnMapping, WorkField
@@ -120,8 +122,16 @@ def compare_upload(
         len(existing) - len(rows) + pairs.new_count,
         row.version if row is not None else 0,
         tuple((lines[first], lines[second]) for first, second in repeated),
-        result.report,
+        _omit_needless_ownership_notice(session, member_id, result),
     )
+
+
+def _omit_needless_ownership_notice(session: Session, member_id: str, result: ReadResult) -> ImportReport:
+    """Return the file's report, without the notice about owners if the member is the only one."""
+    owners = set(map(fold_text, result.owners)) - {""}
+    if not owners or owners.difference(map(fold_text, load_member(session, member_id).names.values())):
+        return result.report
+    return replace(result.report, notices=tuple(n for n in result.report.notices if n.code != "ownership"))
 
 
 def stage_upload_rows(

@@ -1,5 +1,6 @@
 """Headers in two languages, and sheets that are imported together."""
 
+from dataclasses import replace
 from fractions import Fraction
 
 import pytest
@@ -47,9 +48,11 @@ def test_sheets_with_the_same_headings_are_read_together():
     selection = "/".join(read_table(data, WORKS_SCHEMA).layout.matching_sheets)
     table = read_table(data, WORKS_SCHEMA, select(selection))
     report = table.build_report(failed=0)
-    assert (selection, list(table.cells["title"])) == ("Sheet1/Sheet2", ["Ash", "Elm", "Ash"])
+    assert (selection, list(table.cells["title"])) == ("Sheet1/Sheet2", ["Ash", "Elm"])
     assert report.total == report.imported + len(report.skipped) == 7
-    assert {"added-sheet", "other-sheets", "repeated-rows"} <= {notice.code for notice in report.notices}
+    assert {"added-sheet", "other-sheets", "duplicate-rows"} <= {notice.code for notice in report.notices}
+    table = read_table(data, replace(WORKS_SCHEMA, skips_duplicates=False), select(selection))
+    assert "repeated-rows" in {notice.code for notice in table.layout.notices}
 
 
 @pytest.mark.integration

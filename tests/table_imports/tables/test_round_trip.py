@@ -9,6 +9,7 @@ import xlsxwriter
 from hypothesis import Phase, event, given, settings
 from hypothesis import strategies as st
 
+from portal.table_imports.tables.choices import ImportChoices
 from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.formats.spreadsheet import read_works_file
 from tests.support.mapped_tables import read_table
@@ -127,7 +128,7 @@ def write_workbook(layout, merge_notes, merge_kinds):
 
 
 def check_round_trip(data, layout):
-    table = read_table(data, WORKS_SCHEMA)
+    table = read_table(data, WORKS_SCHEMA, ImportChoices(answers={"duplicate-rows": "include"}))
     is_equal = {key: list(column) for key, column in table.cells.items()} == layout.expected
     event(f"read back equal: {is_equal}")
     if not is_equal:

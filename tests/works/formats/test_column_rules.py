@@ -67,8 +67,11 @@ def test_member_can_choose_to_ignore_unknown_territory():
     assert values(result, "territories") == [(), ("JP",)]
 
 
-def test_share_of_none_warns_but_unknown_does_not():
-    assert len(read_column("Your share", "なし", "不明").report.warnings) == 1
+@pytest.mark.parametrize("heading", ["Your share", "Territories"])
+def test_claim_of_none_is_a_row_error_unless_ignored(heading):
+    result = read_column(heading, "なし", "不明")
+    assert (values(result, "title"), [problem.line for problem in result.problems]) == (["Fog 1"], [2])
+    assert len(read_column(heading, "なし", "不明", answer="ignore").rows) == 2
 
 
 @pytest.mark.parametrize("cell", ["ask legal", "-", "不明", "△", "#N/A"])
@@ -228,9 +231,47 @@ def test_yes_under_a_heading_about_secrecy_withholds_the_work():
     assert (values(result, "consent"), result.report.notices) == (["withheld", None], ())
 
 
-def test_ignored_column_about_listing_produces_notice():
-    (notice,) = read_column("Under NDA", "maybe").report.notices
-    assert notice.code == "ignored-listing-column"
+@pytest.mark.parametrize(
+    ("heading", "cells", "withheld"),
+    [
+        ("OK to publish", ["yes", "no", "", "1", "ask legal"], ["no", "ask legal"]),
+        ("書簡への掲載", ["○", "×"], ["×"]),
+        ("Do not disclose", ["yes", "no"], ["yes"]),
+        ("非公開希望", ["あり", "なし"], ["あり"]),
+        ("掲載しない", ["×", ""], ["×"]),
+        ("Under NDA", ["maybe", "-"], ["maybe"]),
+        ("Embargo lifted", ["yes", "no"], ["no"]),
+        ("Public or confidential", ["yes", "no", ""], ["yes", "no"]),
+        ("Public domain", ["yes", "no"], []),
+        ("Publish in letter", ["no", "fine by us"], ["no"]),
+        ("掲載媒体", ["月刊霧", "なし"], []),
+        ("公開話数", ["0", "1", "12"], []),
+    ],
+)
+def test_answers_in_a_skipped_listing_column_withhold_works(heading, cells, withheld):
+    result = read_column(heading, *cells)
+    assert [cell for cell, row in zip(cells, result.rows, strict=True) if row.consent] == withheld
+    assert [question.key for question in result.report.questions] == ["confidential-rows"] * bool(withheld)
+    assert not result.report.notices
+
+
+def test_negated_heading_that_the_user_maps_to_listing_is_asked_about():
+    options = WorksImportOptions(columns={0: WorkField.title_main, 1: WorkField.consent})
+    result = read_works_file(b"Title,Do not disclose\nFog,yes\nDew,no\n", wanted=options)
+    assert (values(result, "consent"), len(result.report.questions)) == (["withheld"] * 2, 2)
+
+
+def test_identical_row_is_skipped_unless_included():
+    text = "Title,Year,Shelf\nFog,2001,A\nFog,2001,B\nFog,2001,A\n"
+    result = read(text)
+    assert (values(result, "line"), [row.line for row in result.report.reported_skips]) == ([2, 3], [4])
+    assert values(read(text, {"duplicate-rows": "include"}), "line") == [2, 3, 4]
+
+
+def test_skipping_identical_rows_keeps_the_meaning_of_ditto_marks():
+    result = read("Title,Year\nFog,2001\n〃,2005\nDew,2002\n〃,2005\nFog,2001\nIce,〃\n")
+    assert values(result, "title") == ["Fog", "Fog", "Dew", "Dew", "Ice"]
+    assert result.rows[4].published == "2001"
 
 
 def test_instructions_below_the_header_are_skipped():

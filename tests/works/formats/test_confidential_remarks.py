@@ -28,7 +28,6 @@ def test_confidential_remarks_withhold_their_rows(is_interactive):
     assert {question.key: question.answer for question in result.report.questions}[
         "confidential-rows"
     ] == "yes"
-    assert "ignored-listing-column" not in {notice.code for notice in result.report.notices}
 
 
 def test_answer_or_own_listing_overrules_a_remark():

@@ -449,4 +449,5 @@ def test_ods_merged_repeated_and_zero_padded_cells_are_read():
             "title_en": ["霧 の 守"] * 2,
             "kind": [WorkKind.manga] * 2,
         },
+        wanted=WorksImportOptions(answers={"duplicate-rows": "include"}),
     )
