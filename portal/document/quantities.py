@@ -102,7 +102,7 @@ _JAPANESE: Final = re.compile(
     | 証拠(?P<exhibits>\d{{1,9}}(?:(?:[・、,]|および|及び|と)\d{{1,9}})*)
     | (?P<amount>{_NUM}(?:[億万千百]+{_NUM})*[億万千百]*)(?P<currency>円|米?ドル|ユーロ|ポンド)
     | (?P<percent>{_NUM})(?:%|パーセント)
-    | (?P<count>{_COUNT})(?:営業|か|ヶ|ケ|カ|ヵ|箇)?(?P<unit>日|週|月|年)(?:間|以内|前|後)
+    | (?P<count>{_COUNT})(?:営業|か|ヶ|ケ|カ|ヵ|箇)?(?P<unit>日|週|月|年)(?:間|以内|以上|未満|前|後|ごと|毎|おき|にわた)
     """,
     re.VERBOSE | re.IGNORECASE,
 )

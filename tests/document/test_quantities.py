@@ -40,6 +40,8 @@ def keys(text, language):
         ("within 14 days", "十四日以内に", {("period", "14 days")}),
         ("within two weeks", "14日以内に", {("period", "14 days")}),
         ("for twelve months", "1年間", {("period", "12 months")}),
+        ("every five years", "5年ごとに", {("period", "60 months")}),
+        ("for at least 30 days", "30日以上", {("period", "30 days")}),
         ("ten to twelve seconds", "10秒から12秒", set()),
         ("No. 48 of 1970", "昭和45年法律第48号", set()),
         ("one of the Members", "一つの会員", set()),
