@@ -19,6 +19,7 @@ from portal.cli.base import (
     load_installation,
     print_error,
     print_message,
+    print_storage_locations,
     require_database,
     require_readable,
 )
@@ -226,6 +227,7 @@ def _report_restore(result: RestoreResult, recovered: RecoveryResult | None) -> 
             entries=result.entries,
         )
     )
+    print_storage_locations()
     if recovered is not None:
         _report_recovery(recovered)
     if not result.may_sweep:
@@ -236,15 +238,18 @@ def _report_restore(result: RestoreResult, recovered: RecoveryResult | None) -> 
                 "the folders named “files” and “passing”."
             )
         )
-    print_message(msg("You can now start the portal. Any queued emails in the backup will be sent."))
+    print_message(
+        msg("Start the portal, unless this was only a test. It will send the backup’s queued emails.")
+    )
     _report_missing_files(result.missing)
 
 
 def _report_recovery(result: RecoveryResult) -> None:
     print_message(
         msg(
-            "Started a new log with the verification key %(key)s. Send the key to your witnesses, copy the "
-            "“keys” folder to every node and create a new backup. Never start the old installation again.",
+            "Started a new log with the verification key %(key)s. Unless this was only a test, send the key "
+            "to your witnesses, copy the “keys” folder to every node, create a new backup, and never start "
+            "the old installation again.",
             key=result.installation.log_key.vkey,
         )
     )
@@ -276,8 +281,8 @@ def _report_recovery(result: RecoveryResult) -> None:
         msg(
             "Repeat any of these changes made since the backup: removing users, replacing signers or links, "
             "removing names from public pages, changing passwords or two-step verification, revoking "
-            "invitations, erasing personal data, withdrawing signatures or letters, objecting to "
-            "corrections, and closing or cancelling signing."
+            "invitations, erasing personal data, withdrawing signatures or letters, editing letters, "
+            "objecting to corrections, and closing or cancelling signing."
         )
     )
     print_message(msg("API tokens, OAuth clients and calendar URLs no longer work. Create new ones."))

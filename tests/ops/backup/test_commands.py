@@ -36,7 +36,8 @@ def test_restore_command_recreates_the_installation_in_another_folder(tmp_path):
     restored = run_command(new, "restore", str(file), "--no-recover", "--keys", str(passphrase))
     assert restored.exit_code == 0, restored.output
     assert "Restored the backup dated" in restored.output
-    assert "You can now start" in restored.output
+    assert "Start the portal, unless" in restored.output
+    assert "Data folder: " in restored.output
     old_settings, new_settings = (from_environment({"RENSHO_DATA": str(folder)}) for folder in (old, new))
     assert (
         replace(new_settings, data_dir=old_settings.data_dir, database_url=old_settings.database_url)
@@ -85,7 +86,8 @@ def test_restore_at_a_terminal_does_not_prompt(tmp_path, monkeypatch):
     terminal = SimpleNamespace(isatty=lambda: True)
     monkeypatch.setattr("portal.cli.backup.sys", SimpleNamespace(stdin=terminal))
     restored = run_command(tmp_path / "new", "restore", file, "--no-recover", **env)
-    assert "You can now start" in restored.output
+    assert "Start the portal, unless" in restored.output
+    assert "Data folder: " in restored.output
     assert "The last backup was created" in run_command(tmp_path / "new", "doctor").output
 
 
