@@ -75,7 +75,7 @@ def correct_person(
 
 
 def remove_person(session: Session, act: Actor, *, member_id: str, entry_id: str, passing: Passing) -> None:
-    """Remove a person. The successor, if any, gets the chosen letters, and a signer's place as well."""
+    """Remove a person. Any successor gets the chosen letters, and signs or is copied in their place."""
     entry = _lock_entry(session, act, member_id, entry_id)
     successor = people.clean_person(passing.successor) if passing.successor else None
     if successor and address_key(successor.email) == entry.key:
@@ -83,6 +83,12 @@ def remove_person(session: Session, act: Actor, *, member_id: str, entry_id: str
     people.remove_person(session, act, member_id=member_id, email=entry.person.email, about=passing.about)
     if successor and entry.is_signer:
         people.fill_vacancy(session, act, member_id=member_id, person=successor)
+    elif successor and entry.is_colleague:
+        listed = list_people(session, act, member_id=member_id)
+        if address_key(successor.email) not in {
+            one.key for one in listed if one.is_signer or one.is_colleague
+        }:
+            people.add_colleague(session, act, member_id=member_id, person=successor)
     _settle(session, act, member_id, entry, replace(passing, successor=successor))
 
 

@@ -6,7 +6,7 @@ import gzip
 import io
 import logging
 import secrets
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Final
 from urllib.parse import quote
@@ -80,9 +80,10 @@ def flash_and_redirect(sentence: LazyMessage, endpoint: str, **values: Any) -> R
     return redirect(url_for(endpoint, **values), 303)
 
 
-def flash_message(sentence: LazyMessage) -> None:
-    """Show a message on the next page that is rendered."""
-    flash(sentence.render(current_language()), "done")
+def flash_message(sentence: LazyMessage, links: Sequence[tuple[str, str]] = ()) -> None:
+    """Show a message on the next page that is rendered, followed by any *links* (a label and a URL each)."""
+    text = sentence.render(current_language())
+    flash({"text": text, "links": links} if links else text, "done")  # type: ignore[arg-type]  # stored as JSON
 
 
 def flash_problem(sentence: LazyMessage) -> None:

@@ -97,6 +97,21 @@ def test_removed_signers_successor_gets_the_place_and_the_letter(app, vote, kana
     assert (entry.is_signer, entry.is_colleague, entry.cases[0].signs) == (True, False, True)
 
 
+@pytest.mark.parametrize("is_signer", [False, pytest.param(True, marks=pytest.mark.variation)])
+def test_colleagues_successor_becomes_a_colleague_unless_they_are_the_signer(app, vote, kana, is_signer):
+    change(vote, people.add_colleague, person=RIN)
+    edit(app, vote, "signer", RIN.email, keep_copied="y")
+    page = open_page(app, vote, "remove").text_content()
+    assert "copied on future letters as a colleague" in page
+    assert "has no signer unless it is passed on" not in page
+
+    successor = RIN if is_signer else CompanyPerson("yui@company.example", "Yui Abe")
+    edit(app, vote, "remove", EMAIL, name=successor.name, email=successor.email)
+
+    assert colleagues(vote) == ([] if is_signer else [successor])
+    assert [held.is_copy for held in entries(vote)[successor.email].cases] == [not is_signer]
+
+
 @pytest.mark.variation
 def test_person_who_only_holds_a_request_can_be_removed(app, vote):
     session = start_code_session(send_request(vote, use_case=requests.request_works))
@@ -223,11 +238,14 @@ def test_status_shows_a_company_left_without_a_signer(app, vote, kana):
     assert "No signer" in client.get(path).text
 
 
-def test_removal_names_the_other_companies_of_the_address(app, vote):
+def test_removal_links_to_the_other_companies_of_the_address(app, vote):
     for member in 0, 1:
         make_kana_contact(vote, member)
     page = edit(app, vote, "remove", EMAIL, successor="nobody").text
     assert f"{EMAIL} is also listed for {change(vote, get_member, 1).names['en']}" in page
+    (link,) = lxml.html.fromstring(page).xpath("//*[@role='status']//a/@href")
+    post_form(client_for(app, vote.staff.person_id), link, "email", successor="nobody")
+    assert EMAIL not in entries(vote, 1)
 
 
 def open_page(app, scenario, page):

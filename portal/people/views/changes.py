@@ -24,6 +24,7 @@ from portal.identity.people.email_addresses import address_key
 from portal.members.dto import MemberView, SeatView
 from portal.members.forms.replacement import ReplacementForm
 from portal.members.invitations.revocation import can_join_without_account
+from portal.members.invitations.signers import is_supporter
 from portal.members.people.access import needs_step_up
 from portal.members.people.colleagues import CompanyPerson, get_person_entry_id
 from portal.members.people.replacement import find_signer_seat
@@ -47,6 +48,8 @@ from portal.web.responses import flash_message, flash_problem
 
 _TYPED: Final = "typed"
 _NOBODY: Final = "nobody"
+_MAX_LINKS: Final = 10
+"""The links of a flashed message must fit in the session cookie."""
 
 bp.add_app_template_global(get_person_entry_id)
 
@@ -156,7 +159,7 @@ def correct_person(member_id: str) -> ResponseReturnValue:
     form.offer_account(member_id, entry)
     form.changes_roles |= db.fetch(needs_step_up, member_id, entry.person.email)
     form.changes_roles |= entry.is_contact and not db.fetch(can_join_without_account)
-    if form.changes_roles and "from_status" in request.form:  # That form has no fields for the step-up.
+    if form.changes_roles and "suggested" in request.form:  # That form has no fields for the step-up.
         form.remove_account.data = True
     elif form.validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound):
@@ -288,22 +291,31 @@ def _describe_correction(session: Session, member_id: str) -> LazyMessage:
 
 
 def _report_ending(entry: PersonEntry, member_id: str) -> ResponseReturnValue:
-    """Return to the company's page, and name the other companies for which the address can still act."""
+    """Return to the company's page, and link to the same form of the address's other companies."""
     email = entry.person.email
     message = msg(
         "Saved. The links and codes sent to %(email)s for this company no longer work.", email=email
     )
     response = _return_to_company(message, member_id)
     if others := db.fetch(list_companies_of, email):
-        names = "; ".join(get_localized_text(other.names, current_actor().language) for other in others)
+        names = {other.id: get_localized_text(other.names, current_actor().language) for other in others}
+        editable_ids = [key for key in names if not db.fetch(is_supporter, key)][:_MAX_LINKS]
         flash_message(
             msg(
                 "%(email)s is also listed for %(companies)s. Change it there too if necessary.",
                 email=email,
-                companies=names,
-            )
+                companies="; ".join(names.values()),
+            ),
+            [(names[key], _get_form_url(key, get_person_entry_id(key, email))) for key in editable_ids],
         )
     return response
+
+
+def _get_form_url(member_id: str, entry_id: str | None) -> str:
+    """Return the URL of the current form for this company and person."""
+    return url_for(
+        request.endpoint or "", member_id=member_id, person=entry_id, back=request.args.get("back")
+    )
 
 
 def _return_to_company(message: LazyMessage, member_id: str) -> ResponseReturnValue:
@@ -324,12 +336,7 @@ def _render(
         member=member,
         form=form,
         entry=entry,
-        action=url_for(
-            request.endpoint or "",
-            member_id=member_id,
-            person=entry.id if entry else None,
-            back=request.args.get("back"),
-        ),
+        action=_get_form_url(member_id, entry.id if entry else None),
         signed=[one.stage for one in signatures if entry and address_key(one.email) == entry.key],
         **context,
     )

@@ -216,13 +216,17 @@ class PeopleMachine(CheckedSigners):
 
     @step
     def replace_leaver(self) -> None:
-        """Remove a company's signer, and name the person who takes over."""
+        """Remove a company's signer or a colleague, and name the person who takes over."""
         name = self.pick(self.model.companies)
-        if leaver := self.model.get_signer(name):
+        company, signer = self.model.companies[name], self.model.get_signer(name)
+        if leaver := self.pick(sorted(company.colleagues)) if company.colleagues and self.toss() else signer:
             successor = self.pick_other([leaver])
             self.change_on_page(changes.remove_person, name, leaver, True, to_person(successor))
             self.model.remove(name, leaver)
-            self.model.fill_vacancy(name, successor)
+            if leaver == signer:
+                self.model.fill_vacancy(name, successor)
+            elif successor != signer:
+                company.colleagues.add(successor)
             self.model.pass_on(name, leaver, successor)
 
     @step
