@@ -27,6 +27,8 @@ class _TypedSigner:
     usual: CompanyPerson | None
     is_former: bool
     usual_seat: SeatView | None
+    replaced: CompanyPerson | None
+    """Who would otherwise get the letter. None if the address is a colleague's, and so corrects nobody's."""
 
 
 def list_typed_exceptions(session: Session, review: Review) -> list[_TypedSigner]:
@@ -34,14 +36,19 @@ def list_typed_exceptions(session: Session, review: Review) -> list[_TypedSigner
     matches = {match.key: match for match in review.new_signers if match.member}
     usual, former = get_company_signers(session, [*matches]), map_former_signers(session)
     in_case = get_case_signers(session, review.letter.campaign_id)
-    exceptions = []
+    colleagues, exceptions = list_colleagues(session, [*matches]), []
     for member_id, match in matches.items():
         key = address_key(match.signer.email)
         if key not in {
             address_key(one.email) for one in (usual.get(member_id), in_case.get(member_id)) if one
         }:
             seat = find_signer_seat(session, member_id, usual.get(member_id))
-            exceptions.append(_TypedSigner(match, usual.get(member_id), (member_id, key) in former, seat))
+            holder = in_case.get(member_id)
+            replaced = CompanyPerson(holder.email, holder.name) if holder else usual.get(member_id)
+            if any(address_key(one.email) == key for one in colleagues.get(member_id, ())):
+                replaced = None
+            is_former = (member_id, key) in former
+            exceptions.append(_TypedSigner(match, usual.get(member_id), is_former, seat, replaced))
     return exceptions
 
 

@@ -16,6 +16,8 @@ from portal.members.invitations.joining import join_as_contact
 from portal.members.invitations.overview import JoinState, get_join_statuses
 from portal.members.invitations.reminders import send_due_invitation_reminders
 from portal.members.models import Invitation
+from portal.members.people import service as people
+from portal.members.people.colleagues import CompanyPerson
 from portal.members.registry.service import edit_member, load_member
 from portal.members.registry.validation import MemberRow
 from portal.notifications.models import Message
@@ -28,6 +30,7 @@ from tests.signoffs.requests.helpers import anonymous_actor
 from tests.support.arguments import countersigning_arguments
 from tests.support.scenarios.link_signer import read_secrets
 from tests.support.scenarios.office import LETTER
+from tests.support.scenarios.signers_page import enter_signers
 from tests.support.scenarios.voting_site import Site
 from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_visitor import JANE, Visitor, execute, find_last
@@ -235,6 +238,38 @@ def test_new_address_is_corrected_only_if_staff_say_so(app, office, acme, is_sam
     assert member.contact_email == (address if is_same_person else JANE)
     assert len(db.read(list_people, office.staff, member_id=acme)) == (1 if is_same_person else 2)
     assert "Check your details" not in app.test_client().get(f"/invitation/{token}").text
+
+
+@pytest.mark.parametrize("is_sent", [False, pytest.param(True, marks=pytest.mark.variation)])
+def test_review_offers_to_correct_the_signers_address(app, office, acme, is_sent):
+    staff, address = Site(app, office).client(office.staff), "j.smyth@acme.example"
+    if is_sent:
+        office.send(LINE)
+        office.edit("keep the fees", "cut the fees")
+    path = enter_signers(staff, office.letter.id, lines=f"Acme Inc., Bob Ray, {address}")
+    assert "Correct address" not in staff.get(path).text
+    path = enter_signers(staff, office.letter.id, lines=f"Acme Inc., Jane Smyth, {address}")
+
+    page = click(staff, staff.get(path), "Correct address")
+
+    assert page.request.path == path
+    assert "Correct address" not in page.text
+    assert "Future letters too" not in page.text
+    (entry,) = db.read(list_people, office.staff, member_id=acme)
+    assert (entry.person, entry.is_signer) == (CompanyPerson(address, "Jane Smyth", "Counsel"), True)
+    assert len(entry.cases) == is_sent
+
+
+@pytest.mark.parametrize("was_invited", [True, pytest.param(False, marks=pytest.mark.variation)])
+def test_invite_all_leaves_out_a_replaced_contact_when_no_signer_remains(app, office, acme, was_invited):
+    if was_invited:
+        invite(office, acme)
+    view, bob = office.send(LINE), "bob@acme.example"
+    staff = Site(app, office).client(office.staff)
+    click(staff, staff.get(f"/rounds/{view.id}/signers/{acme}"), "Send request", name="Bob Ray", email=bob)
+    db.run(people.remove_person, office.staff, member_id=acme, email=bob)
+    assert JANE not in [one.email for one in db.run(invite_contacts, office.staff)]
+    assert get_status(office, acme).offers_invitation
 
 
 @pytest.mark.variation

@@ -62,6 +62,8 @@ class JoinStatus:
     proposed_names: Mapping[str, str]
     is_replaced: bool = False
     """Whether an invitation would go to a contact who has left, or give a replaced one the Signer role."""
+    is_former_signer: bool = False
+    """Whether the contact was replaced as the signer, and so is invited only if staff select the member."""
 
     @property
     def is_about_contact(self) -> bool:
@@ -79,12 +81,15 @@ class JoinStatus:
     @property
     def needs_invitation(self) -> bool:
         """Whether "Invite all" includes the member."""
-        return self.can_be_invited and self.main.state in {JoinState.not_invited, JoinState.expired}
+        return (
+            self.offers_invitation and not self.is_former_signer and self.main.state is not JoinState.revoked
+        )
 
     @property
     def offers_invitation(self) -> bool:
         """Whether the member has its own Invite button, which can also follow a revocation."""
-        return self.needs_invitation or (self.can_be_invited and self.main.state is JoinState.revoked)
+        states = {JoinState.not_invited, JoinState.expired, JoinState.revoked}
+        return self.can_be_invited and self.main.state in states
 
     @property
     def can_be_invited(self) -> bool:
@@ -110,10 +115,11 @@ def get_join_statuses(session: Session, act: Actor) -> dict[str, JoinStatus]:
             people[member_id] = _keep_first_per_address(people[member_id])
         main = _choose_main(people[member_id], email)
         others = tuple(person for person in people[member_id] if person.is_pending and person is not main)
-        is_replaced = (member_id, address_key(email)) in former and (
+        is_former_signer = (member_id, address_key(email)) in former
+        is_replaced = is_former_signer and (
             _has_left(session, member_id, email) or (not is_standard and has_appointee(session, member_id))
         )
-        statuses[member_id] = JoinStatus(email, main, others, names or {}, is_replaced)
+        statuses[member_id] = JoinStatus(email, main, others, names or {}, is_replaced, is_former_signer)
     return statuses
 
 

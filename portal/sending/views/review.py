@@ -30,6 +30,7 @@ from portal.drafting.readiness.consistency_checks import AnnexDoubt
 from portal.drafting.readiness.service import list_annex_doubts
 from portal.drafting.tracked_requests import NumberedRequest, list_requests
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
+from portal.members.people.colleagues import CompanyPerson
 from portal.members.registry.ordering import list_member_ids
 from portal.members.views.association import get_default_time_zone
 from portal.members.views.contacts import decide_name
@@ -83,6 +84,7 @@ from portal.signoffs.rounds.queries import find_carried_round, list_letter_round
 from portal.signoffs.rounds.terms import RoundTerms
 from portal.signoffs.sign_on import links
 from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields
+from portal.signoffs.views.signers import suggest_correction
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.form_errors import to_form_errors
@@ -531,6 +533,14 @@ def _describe_signers(act: Actor, letter_review: Review) -> dict[str, Any]:
     member_ids = set(db.read(list_member_ids, act, language=act.language))
     letter = letter_review.letter
     is_new_round = not (letter.supplements and letter_review.open_round)
+    typed_signers = db.fetch(list_typed_exceptions, letter_review)
+    back, corrections = url_for("sending.review", letter_id=letter.id), []
+    for typed in typed_signers:
+        person = CompanyPerson(typed.match.signer.email, typed.match.signer.name)
+        if typed.replaced and (
+            correction := suggest_correction(typed.match.key, typed.replaced, person, back)
+        ):
+            corrections.append((typed.match, correction))
     return {
         "unasked": len(member_ids - {line.member_id for line in letter_review.lines}),
         "renamed": [
@@ -539,7 +549,8 @@ def _describe_signers(act: Actor, letter_review: Review) -> dict[str, Any]:
         "missing_names": list_missing_names(letter_review),
         "uncertain": [match for match in letter_review.matches if match.similar],
         "newcomers": db.read(service.list_newcomers, act, review=letter_review),
-        "typed_signers": db.fetch(list_typed_exceptions, letter_review),
+        "typed_signers": typed_signers,
+        "address_corrections": corrections,
         "colleagues": db.fetch(list_copied_names, letter_review),
         "offers_copies": _offers_copies(letter_review),
         "kept_copied": db.fetch(list_kept_names, letter_review),

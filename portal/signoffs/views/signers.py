@@ -55,10 +55,12 @@ class SignerForm(FutureLettersForm, ReplacementForm):
 
 
 @dataclass(frozen=True)
-class _Correction:
+class Correction:
     """Where to submit the signer's corrected address, and the cases that pass to it."""
 
     action: str
+    old_email: str
+    email: str
     campaign_ids: list[str]
 
 
@@ -87,7 +89,11 @@ def request_signer(
     if is_valid := form.validate_on_submit():
         target = {"letter_id": signer.stage.letter_id, "member_id": member_id}
         uses = db.read(overview.describe_address_uses, act, email=form.email.data.strip(), **target)
-    correction = _suggest_correction(signer, form) if is_valid else None
+    correction = None
+    if is_valid and signer.request and not form.keep_copied.data:
+        current = CompanyPerson(signer.request.email, signer.request.name)
+        typed = CompanyPerson(form.email.data.strip(), (form.name.data or "").strip())
+        correction = suggest_correction(company_id, current, typed, _get_return_path(signer.stage))
     if (uses or correction) and form.checked.data != form.email.data:
         form.checked.data = form.email.data
     elif is_valid:
@@ -143,26 +149,26 @@ def _describe_holder(signer: overview.SignerView, company_id: str) -> dict[str, 
     }
 
 
-def _suggest_correction(signer: overview.SignerView, form: SignerForm) -> _Correction | None:
-    """Return a correction for staff to confirm, if the form has a new address and names nobody else."""
-    act, current = current_actor(), signer.request
-    if current is None or form.keep_copied.data or not act.may(Permission.member_edit):
+def suggest_correction(
+    company_id: str, current: CompanyPerson, typed: CompanyPerson, back: str
+) -> Correction | None:
+    """Return a correction for staff to confirm, if *typed* has a new address and names nobody else."""
+    act, key = current_actor(), address_key(current.email)
+    may_be_same = not typed.name or is_same_person_name(current.name, typed.name)
+    if key == address_key(typed.email) or not may_be_same or not act.may(Permission.member_edit):
         return None
-    key, name = address_key(current.email), (form.name.data or "").strip()
-    may_be_same = not name or is_same_person_name(current.name, name)
-    if key == address_key(form.email.data.strip()) or not may_be_same:
-        return None
-    company_id = db.fetch(get_company_id, current.member_id)
     cases = db.fetch(holders.list_held_cases, company_id, act.at)
     # The company's page offers to void what the old address signed.
     signed = {address_key(one.email) for one in db.fetch(holders.list_unissued_signatures, company_id)}
-    return _Correction(
+    return Correction(
         url_for(
             "people.correct_person",
             member_id=company_id,
             person=get_person_entry_id(company_id, key),
-            back=None if key in signed else _get_return_path(signer.stage),
+            back=None if key in signed else back,
         ),
+        current.email,
+        typed.email,
         [held.stage.campaign_id for held in cases if address_key(held.person.email) == key],
     )
 
