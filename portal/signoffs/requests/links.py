@@ -438,6 +438,7 @@ def _describe_stage(session: Session, stage: Stage, purpose: Purpose) -> dict[st
         "subject": dict(stage.subject),
         "collects_works": stage.collects_works,
         "for_comments": stage.round is None,
+        "is_issued": stage.round is not None and stage.round.frozen_at is not None,
         "original": stage.round and stage.round.frame.get("supplements"),
         "reminder": purpose is Purpose.remind,
         "revised": is_repeated,

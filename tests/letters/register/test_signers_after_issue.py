@@ -32,6 +32,7 @@ from tests.signoffs.requests.helpers import (
 )
 from tests.signoffs.scenario import CONSENTS, start_of_minute
 from tests.support.letters.link_signers import issued, list_recipients, sign_follow_up
+from tests.support.people.changes import RIN, edit
 from tests.support.queued_mail import list_mail
 
 __all__ = ["issued"]
@@ -203,6 +204,16 @@ def test_download_link_works_after_a_late_issue_until_the_signer_is_replaced(app
     send_request(scenario, "successor@company.example")
     with pytest.raises(NotFound):
         db.read(resolve_download, anonymous_actor(days=91), **arguments)
+
+
+@pytest.mark.variation
+def test_link_sent_after_issue_says_so_and_offers_no_commenting(app, issued):
+    edit(app, issued.scenario, "correct", EMAIL, email=RIN.email)
+    context = dict(list_mail("signoffs/request"))[RIN.email]
+    as_copy = {**context, "path": "/sign/token", "is_copy": True, "signer": "Kana Mori"}
+    body = render_email("signoffs/request", "en", as_copy, get_mailer())[1]
+    assert "This letter has been issued" in body
+    assert "comment" not in body
 
 
 @pytest.mark.integration

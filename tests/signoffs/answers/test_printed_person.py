@@ -85,6 +85,7 @@ def test_joint_issuer_prints_its_president_and_the_evidence_names_who_acted(app,
     view = office.send(rule="1", issuers=[office.members["Acme, Inc."]])
     jane = visit().press("Approve and sign", title="Counsel", printed_name="Ada Quill")
     assert (jane.status, list_choices(jane, "printed_name")) == (422, ["Ada Quill"])
+    assert "Ada Quill, unless you enter" in jane.text
     assert DECLARED in sign(jane, printed_title="President").text
     email = " ".join(read_mail(JANE)[-1].split())
     assert all(text in email for text in ("Jane Smith has signed", DECLARED, "Name us publicly"))
@@ -95,7 +96,7 @@ def test_joint_issuer_prints_its_president_and_the_evidence_names_who_acted(app,
     answers = db.fetch(tally.current_signoffs, view.id, office.staff.at)
     assert ["Name to print", DECLARED] in summarize_answer(*answers.values(), "en")["evidence"]
     db.run(close_round, office.staff, round_id=view.id)
-    assert "Name declared by Jane Smith" in site.get(office.staff, f"/rounds/{view.id}")
+    assert "Ada Quill · Name declared by Jane Smith" in site.get(office.staff, f"/rounds/{view.id}")
 
 
 @pytest.mark.integration
