@@ -58,8 +58,3 @@ def list_signatory_members(
         and is_current_member(session, member_id)
         and not has_declined(session, campaign_id, list_company_ids(session, member_id))
     ]
-
-
-def list_signatory_supporters(session: Session, campaign_id: str) -> list[str]:
-    """Return the IDs of the supporters that have a signature left on a sealed letter or supplement."""
-    return [key for key, remains in map_signatures(session, campaign_id, supporters=True).items() if remains]

@@ -6,7 +6,7 @@ import lxml.html
 
 from portal import db
 from portal.correspondence.preview_image import build_preview_text
-from portal.correspondence.signatories import list_signatory_members, list_signatory_supporters
+from portal.correspondence.signatories import list_signatory_members, map_signatures
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.notifications.content.rendering import render_email
@@ -23,7 +23,7 @@ def test_case_signatories_follow_supplements_and_withdrawals(issued):
     scenario.withdraw(3)
     members = db.fetch(list_signatory_members, scenario.campaign_id)
     assert sorted(map(scenario.member_ids.index, members)) == [0, 1, 4]
-    (supporter,) = db.fetch(list_signatory_supporters, scenario.campaign_id)
+    (supporter,) = db.fetch(map_signatures, scenario.campaign_id, supporters=True)
     assert supporter not in scenario.member_ids
 
 

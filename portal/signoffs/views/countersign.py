@@ -17,7 +17,7 @@ from portal.signoffs.countersigning.signatures import Signature
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.forms.answers import CountersignForm, ReturnToDraftingForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
-from portal.signoffs.rounds import deferral, progress
+from portal.signoffs.rounds import progress
 from portal.signoffs.signed_works import entries
 from portal.signoffs.views.base import refresh_digest_fields
 from portal.web.form_errors import to_form_errors
@@ -65,11 +65,6 @@ def _get_position(view: RoundView, line: RollLine, language: str) -> tuple[objec
     rule = OrderRule(view.frame["order"])
     keys = compute_sort_keys(asdict(line), rule, [language]) if view.frame.get("layout", 0) >= 15 else {}
     return line.is_supporter, keys.get(language, []), get_sort_key(line, rule)
-
-
-def deferrals_of(view: RoundView) -> dict[str, str | None]:
-    """Return `deferral.get_deferrals`. A member's page must show only its own."""
-    return db.fetch(deferral.get_deferrals, view.id) if view.collects_late_signatures else {}
 
 
 def build_officer_action(
