@@ -51,7 +51,10 @@ _INTERNAL_FIELDS: Final = frozenset(
         "update-preview",
     }
 )
-_EDITOR_FIELDS: Final = re.compile(r"_document$|^(began|version)_|^(instead_of|paste_notices|import_doubts)$")
+_EDITOR_FIELDS: Final = re.compile(
+    r"_document$|^(began|version)_|^(saved|opened)_recipient$"
+    r"|^(instead_of|shown_list|detected|paste_notices|import_doubts)$"
+)
 _ID_OR_DIGEST: Final = re.compile(r"(?:sha256:)?[0-9a-f]{32,64}")
 _CHOICE_CODE: Final = re.compile(r"[a-z_]+|1")
 """What a checkbox, an option or a button submits. It means nothing without its label."""
