@@ -16,6 +16,7 @@ from portal.document.document import Document
 from portal.document.validation import validate_document
 from portal.drafting import service, working_copy
 from portal.drafting.antitrust import holds
+from portal.drafting.discussion.discarded import reopen_discarded
 from portal.drafting.models import Letter, RevisionKind, WorkingText
 
 
@@ -46,7 +47,10 @@ def publish_editorial_revision(
 
 
 def revert_working_copy(session: Session, act: Actor, *, letter_id: str, unwanted: Document) -> None:
-    """Reset the working copy to the latest revision if it holds exactly *unwanted*. No access check."""
+    """Reset the working copy to the latest revision if it holds exactly *unwanted*. No access check.
+
+    Accepted proposals that this removes are reopened.
+    """
     service.lock_letter(session, letter_id)
     latest = service.load_latest_revision(session, letter_id)
     if latest is None:
@@ -55,6 +59,7 @@ def revert_working_copy(session: Session, act: Actor, *, letter_id: str, unwante
         _update_working_copy(session, act, letter_id, unwanted, latest.document)
     elif working_copy.parse_working_copy(session, act, letter_id=letter_id) == unwanted:
         working_copy.write_working_copy(session, act, letter_id, latest.document)
+    reopen_discarded(session, act, letter_id)
 
 
 def _update_working_copy(session: Session, act: Actor, letter_id: str, old: Document, new: Document) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import groupby
+from typing import Final
 
 import sqlalchemy as sa
 from rapidfuzz.distance import Levenshtein
@@ -16,12 +17,14 @@ from portal.core.state_machine import transition
 from portal.document.alignment import MIN_SIMILARITY
 from portal.document.blocks import list_entries
 from portal.document.edits import ChangeKind, get_passage_source
-from portal.document.plain_text import ParsedText, SourceParser
+from portal.document.plain_text import ParsedText, SourceParser, document_to_source
 from portal.document.sentences import split_sentences
 from portal.drafting import service
 from portal.drafting.discussion.passages import get_language_text
 from portal.drafting.discussion.proposal_queries import change_from_json, get_source_after_change
-from portal.drafting.models import PROPOSAL_TRANSITIONS, Proposal, ProposalState, WorkingText
+from portal.drafting.models import PROPOSAL_TRANSITIONS, Proposal, ProposalState, RevisionKind, WorkingText
+
+ACCEPTED_STATES: Final = (ProposalState.accepted, ProposalState.adapted)
 
 
 def list_undone_wordings(session: Session, letter_id: str, sources: Mapping[str, str]) -> list[str]:
@@ -32,13 +35,29 @@ def list_undone_wordings(session: Session, letter_id: str, sources: Mapping[str,
 
 def reopen_discarded(session: Session, act: Actor, letter_id: str) -> None:
     """Reopen the accepted proposals whose change left the working copy before it reached a revision."""
-    latest = service.lock_letter(session, letter_id).latest
-    for row, _wording in list(_find_discarded(session, letter_id, _load_sources(session, letter_id))):
-        if latest and row.decided_at and row.decided_at >= latest.published_at:
+    letter = service.lock_letter(session, letter_id)
+    rows = dict(_find_discarded(session, letter_id, _load_sources(session, letter_id)))
+    unpublished = find_unpublished(session, letter) if rows else ()
+    for row in rows:
+        if row.id in unpublished:
             row.state = transition(PROPOSAL_TRANSITIONS, row.state, ProposalState.open, msg("The proposal"))
             row.decided_at = row.decided_by = row.taken = None
             row.decided_by_name = row.answer = ""
             log.append(session, act, "drafting:proposal:reopened", row.id, {"letter": letter_id})
+
+
+def find_unpublished(session: Session, letter: service.LetterView) -> set[str]:
+    """Return the ids of the accepted proposals whose change has reached no revision.
+
+    A material revision takes the whole working copy, but an editorial one may leave a change behind.
+    """
+    since = next((one.published_at for one in letter.revisions if one.kind is RevisionKind.material), None)
+    if since is None:
+        return set()
+    document = service.load_revision(session, letter.revisions[0].id).document
+    sources = {language: document_to_source(document, language) for language in document.languages}
+    rows = dict(_find_discarded(session, letter.id, sources))
+    return {row.id for row in rows if row.decided_at and row.decided_at >= since}
 
 
 def _load_sources(session: Session, letter_id: str) -> dict[str, str]:
@@ -53,11 +72,13 @@ def _find_discarded(
     query = sa.select(Proposal).where(
         Proposal.letter_id == letter_id,
         Proposal.language.in_(sources),
-        Proposal.state.in_((ProposalState.accepted, ProposalState.adapted)),
+        Proposal.state.in_(ACCEPTED_STATES),
     )
     rows = session.scalars(query.order_by(Proposal.revision_id, Proposal.language, Proposal.id)).all()
     for (revision_id, language), group in groupby(rows, lambda row: (row.revision_id, row.language)):
-        published = get_language_text(service.load_revision(session, revision_id).document, language)
+        document = service.load_revision(session, revision_id).document
+        published = get_language_text(document, language)
+        is_unchanged = sources[language] == document_to_source(document, language)
         original, current = _list_sentences(published), _list_sentences(SourceParser(sources[language]).text)
         edits = {row: _compare_passage(row, published) for row in group}
         carried = {sentence for added, _deleted in edits.values() for sentence in added}  # Splits and joins.
@@ -67,6 +88,8 @@ def _find_discarded(
                     yield row, " … ".join(sorted(new))
             elif (gone := deleted - carried) and gone <= current:
                 yield row, " … ".join(sorted(gone))
+            elif is_unchanged:  # A move, split or join has no sentence of its own.
+                yield row, get_passage_source(published, (row.section_id, row.block_id)) or ""
 
 
 def _compare_passage(row: Proposal, published: ParsedText) -> tuple[set[str], set[str]]:
