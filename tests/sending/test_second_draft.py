@@ -111,7 +111,8 @@ def test_change_to_one_language_is_shown_to_staff_and_to_readers_of_the_other(ap
     office.edit("keep", "leave")
     review = client_of(app, office.staff).get(f"/drafts/{office.letter.id}/review").text
     assert "<ins>leave</ins>" in review
-    assert "The text has changed only in English." in review
+    assert "These changes to the English text seem to be missing in Japanese:" in review
+    assert "changed only" not in review
     office.send()
     signer = Visitor(app, YAMADA)
     assert list_insertions(signer.open(f"{signer.link}?text=ja")) == ["leave"]

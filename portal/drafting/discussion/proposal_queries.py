@@ -9,7 +9,6 @@ from datetime import datetime
 from functools import cached_property
 from typing import Any
 
-import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission
@@ -116,13 +115,6 @@ def count_open_by_passage(session: Session, act: Actor, *, revision_id: str) -> 
         *list_proposals(session, act, revision_id=revision_id),
     )
     return Counter(item.place for item in contributions if item.is_open and item.place is not None)
-
-
-def count_proposed_languages(session: Session, proposal_id: str) -> int:
-    """Count the languages in which a proposal's author changed its passage. The caller checks access."""
-    row = session.get_one(Proposal, proposal_id)
-    same = {key: getattr(row, key) for key in ("revision_id", "section_id", "block_id", "member_id")}
-    return len(set(session.scalars(sa.select(Proposal.language).filter_by(**same))))
 
 
 def build_proposal_views(

@@ -26,12 +26,13 @@ from portal.drafting import service
 from portal.drafting.discussion import comments, decisions, passages, policy, proposals
 from portal.drafting.discussion.comments import ThreadView
 from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH
-from portal.drafting.discussion.proposal_queries import ProposalView, count_proposed_languages, list_proposals
+from portal.drafting.discussion.proposal_queries import ProposalView, list_proposals
 from portal.drafting.discussion.proposal_rebase import PassageChanged
 from portal.drafting.forms.rich_text import RichTextField
 from portal.drafting.prosemirror import EditorMode
 from portal.drafting.service import RevisionView
 from portal.drafting.views.base import bp
+from portal.drafting.views.passage import describe_accepted
 from portal.drafting.visibility import Audience, SharingMode
 from portal.web.access import route
 from portal.web.components.table_view import get_table_listing
@@ -67,7 +68,12 @@ def discussion(letter_id: str) -> ResponseReturnValue:
         *db.read(list_proposals, act, revision_id=revision.id),
     ]
     positions = _index_passages(revision)
-    items.sort(key=lambda item: (not item.is_open, positions.get(item.place or ("?", ""), len(positions))))
+    accepted = describe_accepted(letter)
+    # A proposal that still needs translating keeps its position, to which Accept returns.
+    pending = {item.id for item in items if item.is_open}.union(accepted["untranslated"])
+    items.sort(
+        key=lambda item: (item.id not in pending, positions.get(item.place or ("?", ""), len(positions)))
+    )
     table = get_table_listing(_build_table_spec(revision, items))
     page = sort_and_paginate(
         table.spec, table.wanted, _filter_items(items, table.wanted.chosen), {"place": lambda _item: 0}
@@ -86,6 +92,7 @@ def discussion(letter_id: str) -> ResponseReturnValue:
         return_path=request.full_path.rstrip("?"),
         titles=passages.get_passage_titles(revision.document, current_language()),
         rules=db.read(policy.get_discussion_rules, act, campaign_id=letter.campaign_id),
+        **accepted,
     )
 
 
@@ -306,7 +313,7 @@ def accept(proposal_id: str) -> ResponseReturnValue:
                 n=left,
             )
             if left
-            else _describe_acceptance(proposal_id)
+            else msg("Draft updated.")
         )
     try:
         db.run(
@@ -317,14 +324,7 @@ def accept(proposal_id: str) -> ResponseReturnValue:
         )
     except PassageChanged as error:
         return _render_adapt_page(proposal_id, conflict=error)
-    return _redirect_back(_describe_acceptance(proposal_id))
-
-
-def _describe_acceptance(proposal_id: str) -> LazyMessage:
-    letter = db.read(decisions.get_proposal_letter, current_actor(), proposal_id=proposal_id)
-    if len(letter.languages) <= db.fetch(count_proposed_languages, proposal_id):
-        return msg("Draft updated.")
-    return msg("Draft updated. Check whether the same change is needed in the other languages.")
+    return _redirect_back(msg("Draft updated."))
 
 
 class AdaptForm(Form):
@@ -370,7 +370,7 @@ def adapt(proposal_id: str) -> ResponseReturnValue:
         return _render_adapt_page(proposal_id, form=form, conflict=error)
     except ValidationError as error:
         return _render_adapt_page(proposal_id, form=form, problems=error.problems)
-    return _redirect_back(_describe_acceptance(proposal_id))
+    return _redirect_back(msg("Draft updated."))
 
 
 def _render_adapt_page(

@@ -28,8 +28,10 @@ from portal.document.lists import can_number
 from portal.document.plain_text import ParsedText
 from portal.drafting import service
 from portal.drafting.discussion import comments, passages, policy, proposals
+from portal.drafting.discussion.discarded import find_unpublished
 from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH, DiscussionRules
 from portal.drafting.discussion.proposal_queries import ProposalView, list_proposals
+from portal.drafting.discussion.untranslated import find_untranslated
 from portal.drafting.forms.rich_text import RichTextField
 from portal.drafting.prosemirror import EditorMode
 from portal.drafting.service import order_languages
@@ -234,6 +236,16 @@ def get_letter_rules(letter_id: str) -> DiscussionRules:
     return db.read(policy.get_discussion_rules, act, campaign_id=letter.campaign_id)
 
 
+def describe_accepted(letter: service.LetterView) -> dict[str, Any]:
+    """Return the template's values for accepted proposals that other languages or the issued letter lack."""
+    act = current_actor()
+    may_edit = act.may(Permission.text_edit)
+    return {
+        "untranslated": db.read(find_untranslated, act, letter_id=letter.id) if may_edit else {},
+        "not_issued": db.fetch(find_unpublished, letter) if letter.is_issued else (),
+    }
+
+
 def _render_page(
     revision_id: str,
     place: PassageLocation,
@@ -282,5 +294,6 @@ def _render_page(
         propose_forms=forms,
         invalid_languages=tuple(propose_forms or ()),
         problems=problems,
+        **describe_accepted(letter),
     )
     return page, 422 if comment_form or propose_forms else 200

@@ -21,6 +21,7 @@ from portal.core.errors import Conflict, FieldError, PortalError, ValidationErro
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.document.redline import compare_languages
+from portal.document.translation_gaps import find_translation_gaps
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.discussion.comments import count_awaiting_staff
@@ -496,10 +497,11 @@ def _preview_emails(act: Actor, form: ReviewForm, letter_review: Review) -> dict
 def _describe_letter(act: Actor, letter_review: Review) -> dict[str, Any]:
     """Return the template's values for the letter's text, recipients and layout."""
     latest = letter_review.is_changed and letter_review.letter.latest
+    sent = db.fetch(drafting.load_revision, latest.id).document if latest else None
     annex_doubts = _list_doubts(act, letter_review)
     return {
-        "changes": latest
-        and compare_languages(db.fetch(drafting.load_revision, latest.id).document, letter_review.document),
+        "changes": sent and compare_languages(sent, letter_review.document),
+        "translation_gaps": find_translation_gaps(sent, letter_review.document) if sent else (),
         "open_comments": letter_review.letter.latest
         and db.fetch(count_awaiting_staff, letter_review.letter.id),
         "annex_doubts": annex_doubts,

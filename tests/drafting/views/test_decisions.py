@@ -11,6 +11,7 @@ from portal.document.edits import make_rewording
 from portal.drafting.discussion import decisions, proposals
 from portal.drafting.discussion.proposal_queries import list_proposals
 from portal.drafting.visibility import Audience
+from tests.drafting.docx.word_editor import WordSimulator
 from tests.signoffs.scenario import build_scenario
 from tests.support.scenarios.shared_draft import SharedDraft, read_form
 
@@ -46,8 +47,7 @@ def test_second_edit_to_a_sentence_shows_both_and_prefills_the_first(draft):
 
 
 @pytest.mark.variation
-@pytest.mark.parametrize("button", ["Keep both", "Accept wording"])
-def test_second_insertion_at_one_place_shows_both_and_asks(draft, button):
+def test_second_insertion_at_one_place_shows_both_and_asks(draft):
     first, second = (
         draft.propose({SENTENCE: text}, company=n, kind="insert")
         for n, text in enumerate(["Pay us.", "Call us."])
@@ -58,7 +58,8 @@ def test_second_insertion_at_one_place_shows_both_and_asks(draft, button):
     question = draft.decide(f"{second}/accept")
     assert "Pay us." in question.text
     assert "Call us." not in draft.text
-    draft.submit(question, button)
+    assert "Keep both" not in question.text
+    draft.submit(question, "Accept wording")
     assert re.findall(r"\w+ us\.", draft.text) == ["Pay us.", "Call us."]
     listed = db.read(list_proposals, draft.scenario.staff, revision_id=draft.revision.id)
     assert [proposal.state for proposal in listed] == ["accepted", "accepted"]
@@ -75,6 +76,26 @@ def test_own_words_entered_beside_another_change_are_accepted_as_proposed(draft)
     draft.staff.post(url, data=fields | {"text": fields["text"].replace("ask", "urge")})
     listed = db.read(list_proposals, draft.scenario.staff, revision_id=draft.revision.id)
     assert [proposal.state for proposal in listed] == ["accepted", "accepted"]
+
+
+def test_rejecting_on_accept_with_changes_sends_the_typed_message(draft):
+    page = draft.staff.get(draft.propose({"ask": "urge"}) + "/adapt")
+    assert page.text.count('name="reason"') == 1
+    url, fields = read_form(page, "Reject proposal")
+    draft.staff.post(url, data=fields | {"reason": "Too strong."})
+    assert [(one.state, one.answer) for one in draft.list_proposals()] == [("declined", "Too strong.")]
+
+
+def test_word_file_from_an_earlier_revision_is_marked_for_member_and_staff(draft):
+    word = WordSimulator(draft.companies[0].get(f"/revisions/{draft.revision.id}.docx").data)
+    word.replace("in writing", "by email")
+    draft.decide(draft.propose({"ask": "urge"}) + "/accept")
+    assert "Written on revision" not in draft.staff.get(f"{draft.path}/comments").text
+    draft.publish()
+    assert "A newer revision is available." in draft.preview_word_file(word.save()).text
+    draft.propose_word_file(word.save())
+    page = draft.staff.get(f"{draft.path}/comments").text
+    assert page.count("Written on revision 1. The latest is revision 2.") == 2
 
 
 def test_deleting_an_edited_paragraph_shows_the_edit_and_asks(draft):
@@ -174,7 +195,7 @@ def test_item_under_a_changed_lead_in_shows_the_list_and_asks(app):
 
 @pytest.mark.variation
 @pytest.mark.parametrize(
-    ("kind", "button"), [("insert", "Keep both"), ("remove", "Delete the paragraph and its changes")]
+    ("kind", "button"), [("insert", "Accept wording"), ("remove", "Delete the paragraph and its changes")]
 )
 def test_item_is_inserted_or_deleted_under_a_changed_lead_in_once_confirmed(app, kind, button):
     draft = SharedDraft(app, build_scenario(2)).start(*LIST)

@@ -1,5 +1,6 @@
 """Pages on which a draft is discussed."""
 
+from dataclasses import replace
 from datetime import timedelta
 
 import lxml.html
@@ -9,13 +10,21 @@ from portal import db
 from portal.document import edits
 from portal.document.edits import ChangeKind, TextChange
 from portal.drafting import working_copy
-from portal.drafting.discussion import comments, policy, proposal_queries
+from portal.drafting.corrections import publish_editorial_revision
+from portal.drafting.discussion import comments, decisions, policy, proposal_queries
 from portal.drafting.visibility import SharingMode
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
+from portal.signoffs.corrections.edits import discard_edit
 from tests.application.small_app import client_of, submit
 from tests.signoffs.scenario import build_scenario, start_of_minute
-from tests.support.drafting.proposals import edit_working_copy, get_working_text, list_proposals, propose
+from tests.support.drafting.proposals import (
+    edit_working_copy,
+    get_working_text,
+    list_proposals,
+    propose,
+    rewording,
+)
 from tests.support.scenarios.comments import get_latest_revision, get_passage, get_signatory, post_comment
 
 
@@ -199,7 +208,38 @@ def test_accepted_proposal_mentions_other_languages_only_if_there_are_any(app, s
     submit(staff, f"/proposals/{proposal.id}/accept", on=passage_url(scenario), back=passage_url(scenario))
     page = staff.get(passage_url(scenario)).text
     assert "Draft updated." in page
-    assert ("other languages" in page) == (len(languages) > 1)
+    assert ("the same change is needed in Japanese" in page) == (len(languages) > 1)
+    assert "the same change" not in client_of(app, get_signatory(scenario)).get(passage_url(scenario)).text
+
+
+def test_reminder_keeps_the_accepted_proposal_in_place_until_it_is_translated(app, scenario):
+    (first,) = propose(scenario, rewording(scenario))
+    propose(scenario, rewording(scenario, "We await an answer."))
+    db.run(decisions.accept_proposal, scenario.staff, proposal_id=first.id)
+    staff = client_of(app, scenario.staff)
+    page = lxml.html.fromstring(staff.get(comments_url(scenario)).text)
+    (link,) = page.xpath("//*[@id='item-1']//a[.='Edit the Japanese text']/@href")
+    assert f'id="{link.partition("#")[2]}"' in staff.get(link).text
+    edit_working_copy(scenario, rewording(scenario, "ご回答を求めます。", "ja"), "ja")
+    assert "Edit the Japanese text" not in staff.get(comments_url(scenario)).text
+
+
+@pytest.mark.parametrize("kind", ["reword", "move", "reword before a correction"])
+def test_discarding_changes_reopens_the_accepted_proposal(scenario, kind):
+    staff, letter, change = scenario.staff, scenario.letter_id, rewording(scenario)
+    document = db.read(working_copy.parse_working_copy, staff, letter_id=letter)
+    if kind == "move":
+        last = document.sections["en"][-1]
+        change = TextChange(ChangeKind.move, change.place, behind=(last.id, last.blocks[-1].id))
+    (proposal,) = propose(scenario, change)
+    db.run(decisions.accept_proposal, staff, proposal_id=proposal.id)
+    if "correction" in kind:
+        corrected = replace(document, subject={**document.subject, "en": "A corrected subject"})
+        later = replace(staff, at=staff.at + timedelta(minutes=1))
+        db.run(publish_editorial_revision, later, letter_id=letter, document=corrected, note="A typo.")
+    shown = db.read(working_copy.parse_working_copy, staff, letter_id=letter).digest
+    db.run(discard_edit, staff, letter_id=letter, shown=shown)
+    assert [one.state for one in list_proposals(scenario)] == ["open"]
 
 
 @pytest.mark.variation

@@ -73,6 +73,16 @@ def test_pages_offer_editing_only_after_the_number_is_void(site, issue, proposal
     site.post(staff, f"/proposals/{proposal.id}/accept", page=passage)
 
 
+def test_accepted_proposal_that_reached_no_revision_is_not_shown_as_part_of_the_letter(site, issue, proposal):
+    staff, (draft, _revision, passage) = site.scenario.staff, get_paths(site.scenario)
+    db.run(decisions.accept_proposal, staff, proposal_id=proposal.id)
+    for page in (site.get(site.member(0), passage), site.get(staff, f"{draft}/comments")):
+        assert "Accepted, but not in the issued letter" in page
+        assert "Accepted as proposed" not in page
+    db.run(cancel_issue, staff, issue_id=issue.id, reason="The logo is damaged.")
+    assert "Accepted as proposed" in site.get(site.member(0), passage)
+
+
 def test_editor_in_an_old_tab_returns_the_text_and_links_to_the_issued_letter(site, issue):
     draft, revision, passage = get_paths(site.scenario)
     page = site.post(site.scenario.staff, f"{draft}/edit", 409, page=passage, text_en=WORDING).text

@@ -1,0 +1,186 @@
+"""Find the passages that changed in one language of a letter, with no apparent change in another. No I/O.
+
+A translation need not match paragraph by paragraph, so the result is a guess and must block nothing.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import permutations
+from typing import Final
+
+from portal.document.alignment import PassageLocation
+from portal.document.blocks import HEAD_KINDS, group_rows
+from portal.document.diff import DiffKind
+from portal.document.document import BlockKind, Document
+from portal.document.redline import RedlineRow, compare_documents
+
+_MAX_DRIFT: Final = 0.1
+"""How far apart a passage and its translation may lie, as a share of their section's length."""
+_FRAME_KINDS: Final = frozenset({*HEAD_KINDS, BlockKind.salutation, BlockKind.closing, BlockKind.enclosure})
+"""Each language has its own conventions for these, so they are not counted among the paragraphs."""
+
+
+@dataclass(frozen=True)
+class TranslationGap:
+    """The ``rows`` of the redline in ``language`` that have no counterpart in the ``missing`` languages.
+
+    ``places`` locates them in the old text, with True for an insertion after that passage.
+    """
+
+    language: str
+    missing: tuple[str, ...]
+    rows: list[RedlineRow]
+    places: set[tuple[PassageLocation, bool]]
+
+
+@dataclass(frozen=True)
+class _Passage:
+    """A passage of the old text. A table row has a location for each cell."""
+
+    places: tuple[PassageLocation, ...]
+    kind: str
+    length: int
+
+
+@dataclass(frozen=True, eq=False)
+class _Change:
+    """A changed row, and the passage that it replaces or, if ``is_insertion``, follows.
+
+    ``previous`` is the last passage of any kind up to this row, such as the salutation.
+    """
+
+    row: RedlineRow
+    passage: _Passage
+    is_insertion: bool
+    previous: _Passage
+
+
+def find_translation_gaps(old: Document, new: Document) -> list[TranslationGap]:
+    """Compare the changes to the languages that both versions have."""
+    languages = [code for code in new.languages if code in old.languages]
+    if len(languages) < 2:
+        return []
+    changes = {code: list(_iter_changes(old, new, code)) for code in languages}
+    missing = defaultdict[_Change, list[str]](list)
+    for code, other in permutations(languages, 2):
+        by_section = len(old.sections[code]) == len(old.sections[other])
+        own, theirs = (_split_parts(old, one, by_section=by_section) for one in (code, other))
+        for key, part in own.items():
+            for change in _find_unmatched(part, changes[code], theirs.get(key, ()), changes[other]):
+                missing[change].append(other)
+    gaps: dict[object, TranslationGap] = {}
+    for code in languages:
+        for change in changes[code]:
+            if others := tuple(missing[change]):
+                gap = gaps.setdefault((code, others), TranslationGap(code, others, [], set()))
+                gap.rows.append(change.row)
+                gap.places.update((place, change.is_insertion) for place in change.previous.places)
+    return list(gaps.values())
+
+
+def _list_passages(document: Document, language: str) -> dict[str, list[_Passage]]:
+    """Return each section's heading, even if it is empty, and its other passages, by section id."""
+    return {
+        section.id: [
+            _Passage(((section.id, ""),), "heading", len(section.heading)),
+            *(
+                _Passage(
+                    tuple((section.id, cell.id) for cell in row),
+                    row[0].kind,
+                    sum(len(cell.text) for cell in row),
+                )
+                for row in group_rows(section.blocks)
+            ),
+        ]
+        for section in document.sections[language]
+    }
+
+
+_SUBJECT: Final = _Passage((("", ""),), "subject", 1)
+
+
+def _split_parts(document: Document, language: str, *, by_section: bool) -> dict[object, list[_Passage]]:
+    """Group the passages into the parts within which a counterpart is sought."""
+    parts: dict[object, list[_Passage]] = {"subject": [_SUBJECT]}
+    for number, passages in enumerate(_list_passages(document, language).values()):
+        for passage in passages:
+            key = passage.kind if passage.kind in _FRAME_KINDS else number if by_section else 0
+            parts.setdefault(key, []).append(passage)
+    return parts
+
+
+def _iter_changes(old: Document, new: Document, language: str) -> Iterator[_Change]:
+    sections = _list_passages(old, language)
+    remaining = {section_id: iter(passages[1:]) for section_id, passages in sections.items()}
+    last = previous = next(iter(sections.values()), [_SUBJECT])[0]
+    removed: list[_Passage] = []
+    for row in compare_documents(old, new, language):
+        if row.change in {DiffKind.added, DiffKind.moved}:
+            # A redline shows a paragraph that was largely rewritten as removed and then added.
+            if removed:
+                yield _Change(row, removed.pop(0), False, previous)
+            else:
+                yield _Change(row, last, True, previous)
+            continue
+        if row.kind == "subject":
+            passage = _SUBJECT
+        else:
+            passage = (
+                sections[row.section_id][0] if row.kind == "heading" else next(remaining[row.section_id])
+            )
+            last, previous = last if passage.kind in _FRAME_KINDS else passage, passage
+        removed = [*removed, passage] if row.change is DiffKind.removed else []
+        if row.change is not DiffKind.same and not _is_renumbered(row):
+            yield _Change(row, passage, False, passage)
+
+
+def _is_renumbered(row: RedlineRow) -> bool:
+    """Return True for a list item or demand in which only the label changed."""
+    old, new = (
+        "".join(piece.text for piece in row.pieces if piece.change is not skipped).partition(" ")[2]
+        for skipped in (DiffKind.added, DiffKind.removed)
+    )
+    return row.kind in {BlockKind.item, BlockKind.demand} and row.change is DiffKind.changed and old == new
+
+
+def _find_unmatched(
+    part: Sequence[_Passage],
+    changes: Sequence[_Change],
+    other_part: Sequence[_Passage],
+    other_changes: Sequence[_Change],
+) -> list[_Change]:
+    """Return the changes within *part* that have no counterpart within *other_part*."""
+    if [passage.kind for passage in part] != [passage.kind for passage in other_part]:
+        spans = _measure(other_part, other_changes).values()
+        return [
+            change
+            for change, (start, end) in _measure(part, changes).items()
+            if not any(start - _MAX_DRIFT <= last and first <= end + _MAX_DRIFT for first, last in spans)
+        ]
+    own, theirs = _number(part, changes), _number(other_part, other_changes)
+    shared = set(own.values()) & set(theirs.values())
+    spare = set(theirs.values()) - shared
+    # A new paragraph in one language may be a new sentence of its neighbour in the other.
+    return [change for change, at in own.items() if at not in shared and not {at - 1, at + 1} & spare]
+
+
+def _number(part: Sequence[_Passage], changes: Sequence[_Change]) -> Mapping[_Change, int]:
+    """Give passages even numbers, and the insertions between them odd ones."""
+    numbers = {passage: 2 * index for index, passage in enumerate(part)}
+    return {one: numbers[one.passage] + one.is_insertion for one in changes if one.passage in numbers}
+
+
+def _measure(part: Sequence[_Passage], changes: Sequence[_Change]) -> Mapping[_Change, tuple[float, float]]:
+    """Return where each change starts and ends, as a share of the length of *part*."""
+    total, end, spans = sum(passage.length for passage in part) or 1, 0.0, {}
+    for passage in part:
+        start, end = end, end + passage.length / total
+        spans[passage] = start, end
+    return {
+        change: (span[1] if change.is_insertion else span[0], span[1])
+        for change in changes
+        if (span := spans.get(change.passage))
+    }

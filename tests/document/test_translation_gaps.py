@@ -1,0 +1,80 @@
+"""Changes to one language are reported unless another language has an apparent counterpart."""
+
+import pytest
+
+from portal.document.alignment import preserve_block_ids
+from portal.document.diff import DiffKind
+from portal.document.plain_text import parse_document
+from portal.document.translation_gaps import find_translation_gaps
+
+ENGLISH = """# Fees
+
+Dear Minister, {.salutation}
+
+We write about the harbour fees.
+
+They rose twice last year.
+
+Our members cannot pay them.
+
+Please reply in writing.
+
+1. Freeze the fees.
+
+2. Publish the accounts."""
+JAPANESE = """# 料金
+
+港湾料金について申し入れます。
+
+昨年は二度値上げされました。
+
+会員は支払うことができません。
+
+書面でご回答ください。
+
+1. 料金を凍結すること。
+
+2. 会計を公表すること。"""
+JOINED = JAPANESE.replace("ます。\n\n昨年", "ます。昨年")
+WRITE, PAY, REPLY = ("write about", "complain about"), ("cannot", "will not"), ("in writing", "by email")
+ADD = ("them.", "them.\n\nShips go elsewhere.")
+WRITE_JA, PAY_JA = ("申し入れ", "抗議し"), ("ことができません", "つもりはありません")
+
+
+def list_gaps(translation, english, japanese):
+    def parse(sources):
+        return parse_document(("en", "ja"), "en", sources)
+
+    sources = {"en": ENGLISH, "ja": translation}
+    old = preserve_block_ids(None, parse(sources))
+    for language, edits in (("en", english), ("ja", japanese)):
+        for edit in edits:
+            sources[language] = sources[language].replace(*edit)
+    return [
+        "".join(piece.text for piece in row.pieces if piece.change is not DiffKind.removed)
+        for gap in find_translation_gaps(old, preserve_block_ids(old, parse(sources)))
+        for row in gap.rows
+    ]
+
+
+@pytest.mark.parametrize("translation", [JAPANESE, JOINED], ids=["parallel", "joined"])
+@pytest.mark.parametrize(
+    ("english", "japanese", "expected"),
+    [
+        ([WRITE, PAY], [WRITE_JA, PAY_JA], []),
+        ([WRITE, REPLY], [WRITE_JA], ["Please reply by email."]),
+        ([WRITE], [WRITE_JA, ("公表", "開示")], ["2. 会計を開示すること。"]),
+        ([WRITE, ("# Fees", "# Dues")], [WRITE_JA], ["Dues"]),
+        ([("Our members cannot pay them.", "Nobody has such money.")], [PAY_JA], []),
+        ([ADD], [("ません。", "ません。\n\n船は他港へ向かいます。")], []),
+        ([ADD], [("ません。", "ません。船は他港へ向かいます。")], []),
+        ([("1. Freeze", "1. Meet us.\n\n2. Freeze"), ("2. Publish", "3. Publish")], [], ["1. Meet us."]),
+    ],
+)
+def test_only_changes_without_a_counterpart_are_listed(translation, english, japanese, expected):
+    assert list_gaps(translation, english, japanese) == expected
+
+
+def test_corresponding_paragraphs_are_compared_one_by_one():
+    assert list_gaps(JAPANESE, [PAY, REPLY], [PAY_JA]) == ["Please reply by email."]
+    assert list_gaps(JAPANESE, [PAY, ADD], [PAY_JA]) == ["Ships go elsewhere."]
