@@ -154,11 +154,17 @@ def queue_reminder_emails(
     seats: Iterable[SeatView],
     message: str = "",
     is_outdated: bool = False,
+    has_unsigned_list: bool = False,
 ) -> None:
     """Queue a member's *number*-th reminder to these users."""
     for seat in seats:
         key = f"signoffs/reminder:{round_.id}:{number}:{seat.id}"
-        context = {"signs": Role.signatory in seat.roles, "message": message, "is_outdated": is_outdated}
+        context = {
+            "signs": Role.signatory in seat.roles,
+            "message": message,
+            "is_outdated": is_outdated,
+            "has_unsigned_list": has_unsigned_list,
+        }
         _queue(session, act, key, seat, round_, context)
 
 

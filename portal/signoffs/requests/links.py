@@ -50,6 +50,7 @@ from portal.signoffs.requests.stage import Stage, awaits_answer, get_request_sta
 from portal.signoffs.rounds.frame import list_issuer_ids, list_parts_changed_earlier
 from portal.signoffs.rounds.queries import to_roll_line
 from portal.signoffs.rounds.signed_names import get_current_line
+from portal.signoffs.signed_works.confirmation import map_unsigned_changes
 
 VALID_AFTER_DEADLINE: Final = timedelta(days=30)
 """How long a link outlives the current deadline or, if that is later, the day on which it was sent."""
@@ -392,6 +393,7 @@ def queue_request_emails(
     signer_names = _name_signers(session, stage, rows)
     reminded = stage.round if purpose is Purpose.remind else None
     outdated = tally.list_outdated_approvals(session, reminded, act.at) if reminded else ()
+    unsigned = map_unsigned_changes(session, reminded, act.at) if reminded else ()
     shared_context, messages = _describe_stage(session, stage, purpose), []
     for row, (link_id, path) in zip(rows, _create_links(session, act, rows), strict=True):
         deadline = _get_deadline(stage, row)
@@ -413,6 +415,7 @@ def queue_request_emails(
             and not awaits_answer(session, act, row, stage),
             "is_closed": stage.round is not None and stage.round.state != "open",
             "is_outdated": row.member_id in outdated,
+            "has_unsigned_list": row.member_id in unsigned,
             "is_issuer": stage.round is not None and row.member_id in list_issuer_ids(stage.round.frame),
         }
         reader = RequestedSigner.from_request(row, member_names[row.member_id])

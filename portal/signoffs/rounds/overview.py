@@ -20,7 +20,7 @@ from portal.signoffs.requests.links import get_sending_progress
 from portal.signoffs.rounds import progress, reminders
 from portal.signoffs.rounds.outstanding import list_withdrawn_ids
 from portal.signoffs.rounds.queries import list_roll_member_ids
-from portal.signoffs.signed_works.confirmation import find_unsigned_lists
+from portal.signoffs.signed_works.confirmation import map_unsigned_changes
 from portal.signoffs.signed_works.snapshots import count_disputed_works
 from portal.signoffs.voiding.service import ApprovalReview, review_approvals
 from portal.works.submissions.latest import get_latest_submissions
@@ -38,7 +38,7 @@ class RoundOverview:
     """Whether it could close but for a correction's objection period."""
     closes_automatically: bool
     unsigned_lists: int
-    """If it can close, the number of companies whose works list has changed since they signed."""
+    """If it is open, the number of companies whose works list has changed since they signed."""
     reservations: tuple[SignoffView, ...]
     approvals: ApprovalReview
     unapplied: UnappliedChanges
@@ -88,7 +88,7 @@ def get_round_overview(
         closes_automatically=has_details
         and not view.reopenings
         and progress.is_sent_for_signature(session, view.id),
-        unsigned_lists=len(find_unsigned_lists(session, view, answers.values(), submissions)),
+        unsigned_lists=len(map_unsigned_changes(session, view, act.at)),
         disputed_entries=count_disputed_works(session, view.id, view.campaign_id, answers.values())
         if may_omit_works
         else 0,

@@ -1,5 +1,7 @@
 """Send scheduled and manual reminders to members and supporters that have not answered, and fresh links.
 
+A member that has changed its works list since it signed is reminded too, until it signs again.
+
 Senders lock the round's row. This prevents duplicate reminders from concurrent workers or users, and
 reminders to a member that has just answered.
 """
@@ -8,7 +10,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -49,6 +51,7 @@ from portal.signoffs.rounds.queries import (
     list_reopenings,
     list_roll_member_ids,
 )
+from portal.signoffs.signed_works.confirmation import map_unsigned_changes
 
 MIN_SCHEDULED_INTERVAL: Final = timedelta(hours=12)
 """A scheduled reminder is skipped if it would follow the last message about the round by less than this."""
@@ -102,10 +105,13 @@ class _ReminderState:
     """When the whole roll was last notified: at opening or on the latest extension or reopening."""
     supporter_ids: frozenset[str] = frozenset()
     """The supporters that have yet to sign again. They are reminded like members."""
+    unsigned: Mapping[str, datetime] = field(default_factory=dict)
+    """See `map_unsigned_changes`. No scheduled reminder follows right after such a change."""
 
     def get_last_notified(self, member_id: str) -> datetime:
         """Return when the member was last notified about the round."""
-        return max((self.notified_at, *(reminder.at for reminder in self.sent.get(member_id, ()))))
+        times = (reminder.at for reminder in self.sent.get(member_id, ()))
+        return max(self.notified_at, self.unsigned.get(member_id, self.notified_at), *times)
 
     def is_below_limit(self, member_id: str) -> bool:
         """Return True if the member has not reached the reminder limit."""
@@ -157,9 +163,10 @@ def _compute_next_reminder_time(session: Session, round_id: str, at: datetime) -
         for group in filter_unanswered(session, round_id, at, groups)
         if group.reminders < state.limit
     }
-    if supporter_ids := list_supporters_to_remind(session, state.view, at):
-        state = replace(state, sent=get_reminder_history(session, round_id))
-        last_notified |= {state.get_last_notified(key) for key in supporter_ids if state.is_below_limit(key)}
+    unsigned = map_unsigned_changes(session, state.view, at)
+    if ids := list_supporters_to_remind(session, state.view, at).union(unsigned.keys() - skipped_ids):
+        state = replace(state, sent=get_reminder_history(session, round_id), unsigned=unsigned)
+        last_notified |= {state.get_last_notified(key) for key in ids if state.is_below_limit(key)}
     times = (
         compute_next_reminder(state.days, deadline=state.view.deadline, last=last) for last in last_notified
     )
@@ -198,9 +205,11 @@ def _load_reminder_state(session: Session, at: datetime, row: Round) -> _Reminde
     state = _load_schedule(session, row)
     member_ids = list_unanswered_ids(session, row.id, at) if state.view.accepts_answers(at) else ()
     supporter_ids = list_supporters_to_remind(session, state.view, at)
+    unsigned = map_unsigned_changes(session, state.view, at)
     return replace(
         state,
-        missing=(*member_ids, *sorted(supporter_ids)),
+        missing=(*member_ids, *sorted(unsigned.keys() - member_ids), *sorted(supporter_ids)),
+        unsigned=unsigned,
         supporter_ids=supporter_ids,
         sent=get_reminder_history(session, row.id),
     )
@@ -377,6 +386,7 @@ def _send_batch(
                 seats=seats,
                 message=message,
                 is_outdated=member_id in outdated,
+                has_unsigned_list=member_id in state.unsigned,
             )
     session.flush()
     log.append(session, act, "signoffs:round:reminded", state.view.id, {"members": len(batch)})

@@ -17,9 +17,9 @@ from portal.signoffs.rounds.frame import has_schedule
 from portal.signoffs.rounds.queries import list_unissued_rounds
 from portal.signoffs.signed_works.missing_titles import find_missing_titles
 from portal.works.dto import SubmissionView
-from portal.works.lists.service import list_waiting_member_ids
+from portal.works.lists.service import list_waiting_member_ids, map_change_times
 from portal.works.models import ListState
-from portal.works.submissions.latest import get_latest_submissions_for, mark_reopened
+from portal.works.submissions.latest import get_latest_submissions, get_latest_submissions_for, mark_reopened
 from portal.works.submissions.removal import is_covered
 
 
@@ -56,6 +56,18 @@ def find_unsigned_lists(
         if has_changed:
             unsigned[member_id] = submissions[member_id]
     return unsigned
+
+
+def map_unsigned_changes(session: Session, view: RoundView, at: datetime) -> dict[str, datetime]:
+    """Return when each member that can still sign its changed list last changed it or signed."""
+    if not (view.accepts_answers(at) and has_schedule(view.frame)):
+        return {}
+    answers = tally.current_signoffs(session, view.id, at)
+    submissions = get_latest_submissions(session, view.campaign_id)
+    if not (unsigned := find_unsigned_lists(session, view, answers.values(), submissions)):
+        return {}
+    times = map_change_times(session, view.campaign_id)
+    return {key: max(answers[key].at, times.get(key, view.opened_at)) for key in unsigned}
 
 
 def find_waiting_signers(session: Session, view: RoundView, signoffs: Iterable[SignoffView]) -> list[str]:

@@ -136,7 +136,7 @@ class CompanyTable:
         return None
 
     def is_reminder(self, row: CompanyRow) -> bool:
-        return self.is_open and row.line.owes_answer and not row.contact.obstacle
+        return self.is_open and (row.line.owes_answer or row.has_unsigned_list) and not row.contact.obstacle
 
     def can_send_link(self, row: CompanyRow) -> bool:
         if row.contact.obstacle:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -133,6 +133,12 @@ def _list_query(campaign_id: str, member_id: str) -> sa.Executable:
 def list_waiting_member_ids(session: Session, campaign_id: str) -> frozenset[str]:
     """Return the members that have a file in a preview, or a first list that they have not submitted."""
     return frozenset(row.member_id for row in _waiting_lists_query(session, campaign_id))
+
+
+def map_change_times(session: Session, campaign_id: str) -> dict[str, datetime]:
+    """Return when each member's list last changed. The caller checks access."""
+    query = sa.select(WorksList.member_id, WorksList.changed_at).filter_by(campaign_id=campaign_id)
+    return {row.member_id: row.changed_at for row in session.execute(query)}
 
 
 @db.batched_query("campaign_id")
