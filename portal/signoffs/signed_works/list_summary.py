@@ -12,6 +12,7 @@ from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
 from portal.identity.people.service import get_people
 from portal.signoffs.dto import RoundView
+from portal.signoffs.models import Signoff
 from portal.signoffs.requests.models import SignatureRequest, is_for_case
 from portal.signoffs.rounds.frame import has_schedule
 from portal.works.dto import ListView, SubmissionView
@@ -61,7 +62,16 @@ def list_receipt_titles(session: Session, submission_id: str | None) -> list[str
 
 
 def _get_name(session: Session, submission: SubmissionView, person_id: str) -> str:
-    """Prefer the name on the company's request, because people who share an address share its account."""
+    """Prefer the name on the company's request, because people who share an address share its account.
+
+    A name that the signer corrected while signing this list is stored only with that answer.
+    """
+    signed = sa.select(Signoff.act).filter_by(
+        member_id=submission.member_id, submission_id=submission.id, person_id=person_id
+    )
+    answer = session.scalar(signed.order_by(Signoff.id.desc()).limit(1))
+    if answer and not answer.get("recorded"):
+        return str(answer["evidence"]["person"]["name"])
     person = get_people(session, [person_id])[person_id]
     query = sa.select(SignatureRequest.name).where(
         is_for_case(submission.campaign_id),

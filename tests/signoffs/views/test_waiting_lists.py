@@ -1,18 +1,22 @@
 """A list that waits in a preview, or has invalid rows, is not left out of a letter unnoticed."""
 
 import io
+from datetime import timedelta
 
 import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.core.actor import system_actor
 from portal.drafting.models import Comment
 from portal.signoffs import service
+from portal.signoffs.rounds import reminders
 from portal.signoffs.signed_works.confirmation import find_unsigned_lists
 from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.views.browsing import Page, open_link, sign
 from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, request_signer
+from tests.support.sending.link_visitor import read_mail
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 VALID = b"Title,Year\nSun,2001\nMoon,2002\nStar,2003"
@@ -133,3 +137,30 @@ def test_closing_warns_of_a_waiting_list(site, round_id, upload):
     status = site.get(site.scenario.staff, f"/rounds/{round_id}")
     assert "1 company has not signed its updated works list." in status
     assert "has a works list that it has not submitted" in status
+
+
+@pytest.mark.parametrize("is_manual", [True, False])
+def test_company_is_reminded_to_sign_its_changed_list(site, round_id, upload, is_manual):
+    page = approve(upload(VALID), round_id).press("Approve and sign with this list")
+    answer, staff = get_answer(site, round_id), site.scenario.staff
+    only = {"round_id": round_id, "member_ids": [answer.member_id]}
+    assert reminders.send_manual_reminders(staff, **only).answered == 1
+    page = page.open(f"/campaigns/{site.scenario.campaign_id}/works")
+    page = page.open(page.html.xpath("//a[normalize-space()='Replace list']/@href")[0])
+    page = page.press("Upload", file=(io.BytesIO(VALID + b"\nRain,2004"), "works.csv"))
+    page.press("Submit this list")
+    site.scenario.submissions[answer.member_id] = None  # The stub looks up only these members' lists.
+    if is_manual:
+        assert reminders.send_manual_reminders(staff, **only).sent == 1
+    else:
+        deadline = db.fetch(service.get_round_unchecked, round_id).deadline
+        reminders.send_due_reminders(system_actor(at=deadline - timedelta(hours=1)))
+    address = answer.act["evidence"]["signature_request"]["sent_to"]
+    (text,) = (text for text in read_mail(address) if text.startswith("Reminder"))
+    assert "does not cover the latest changes to its works list" in text
+    assert "not yet received" not in text
+
+
+def test_list_is_given_by_the_signer_under_their_corrected_name(site, round_id, upload):
+    page = approve(upload(VALID).press("Submit this list"), round_id, signer_name="John Smith")
+    assert "Given by John Smith" in page.open(f"/rounds/{round_id}/sign").text
