@@ -153,7 +153,9 @@ class AcceptedText:
         self._detect_moves(assigned)
         previous: int | None = None
         for segment in self.segments:
-            segment.before = previous
+            following = (previous or 0) + 1
+            is_at_start = following < len(self.some) and self.some[following].is_omitted
+            segment.before = following if is_at_start else previous
             if segment.passage is not None and not segment.moved:
                 previous = segment.passage
 
@@ -208,10 +210,8 @@ class AcceptedText:
         for segment, below in pairwise(self.segments):
             if segment.passage is None and segment.format.heading is not None and below.passage:
                 number = below.passage - 1
-                if number not in assigned and self.some[number].kind in {
-                    PassageKind.subject,
-                    PassageKind.heading,
-                }:
+                is_heading = self.some[number].kind in {PassageKind.subject, PassageKind.heading}
+                if number not in assigned and is_heading and not self.some[number].is_omitted:
                     segment.passage = number
                     assigned.add(number)
 

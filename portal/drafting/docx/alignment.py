@@ -69,7 +69,7 @@ def _match_paragraphs(
 ) -> dict[int, int]:
     """Map paragraph indexes to passage indexes: by bookmark, then by equal text, then by similarity."""
     matches: dict[int, int] = {}
-    unmatched = dict(enumerate(passages))
+    unmatched = {number: passage for number, passage in enumerate(passages) if not passage.is_omitted}
 
     def record_match(paragraph: int, passage_index: int) -> None:
         if paragraph not in matches and passage_index in unmatched:

@@ -24,7 +24,7 @@ from portal.document.lists import BULLET, DECIMAL
 from portal.document.numbering import JAPANESE_FORMULAS, Numbering, number_text
 from portal.drafting.docx.drawings import build_drawing
 from portal.drafting.docx.formatting import NUMBER_FORMATS
-from portal.drafting.docx.inside_address import ADDRESS_STYLE, get_address_bookmark
+from portal.drafting.docx.inside_address import ADDRESS_STYLE, COPIES_STYLE, get_address_bookmark
 from portal.drafting.docx.structure import (
     APPENDIX_STYLE,
     HEADING_LEVEL,
@@ -89,8 +89,12 @@ class DocxBody:
         numbered: bool = False,
         address: str = "",
         sender: str = "",
+        copies: str = "",
     ) -> None:
-        """Append *address*, *sender* and one language of *document*, with paragraph numbers if *numbered*."""
+        """Append *address*, *sender* and one language of *document*, with paragraph numbers if *numbered*.
+
+        As in the PDF, *copies* follow the enclosures and precede the appendices.
+        """
         head, sections = split_head(document.sections[language])
         self._numbering = number_text(sections, language) if numbered else Numbering()
         counted_ids = _list_counted_sections(split_at_signature(sections)[0]) if numbered else frozenset()
@@ -102,7 +106,17 @@ class DocxBody:
         parties = (address, sender) if language == "ja" else (sender, address)
         self.root.extend(self._inside_address(text, language) for text in parties if text)
         self.root.extend(self._paragraph(language, (sections[0].id, block.id)) for block in head)
-        self.root.append(self._paragraph(language, ("", "")))
+        if not self._passages[language, ("", "")].is_omitted:
+            self.root.append(self._paragraph(language, ("", "")))
+        end = next((n for n, section in enumerate(sections) if section.appendix), len(sections))
+        self._add_sections(sections[:end], language, outline_id, counted_ids)
+        if copies:
+            self.root.append(self._inside_address(copies, language, COPIES_STYLE))
+        self._add_sections(sections[end:], language, outline_id, counted_ids)
+
+    def _add_sections(
+        self, sections: Sequence[Section], language: str, outline_id: int, counted_ids: frozenset[str]
+    ) -> None:
         for section in sections:
             if section.heading:
                 in_list = (outline_id, HEADING_LEVEL) if section.id in counted_ids else None
@@ -122,10 +136,10 @@ class DocxBody:
                         self._prose(language, (section.id, block.id), outline_id) for block in blocks
                     )
 
-    def _inside_address(self, text: str, language: str) -> Any:
+    def _inside_address(self, text: str, language: str, style: str = ADDRESS_STYLE) -> Any:
         bookmark_id = str(next(self._marks))
         return w.p(
-            _build_style(ADDRESS_STYLE),
+            _build_style(style),
             set_attributes(
                 w.bookmarkStart(), id=bookmark_id, name=f"{get_address_bookmark(text)}_{bookmark_id}"
             ),

@@ -16,6 +16,7 @@ from portal.drafting.docx.char_stream import ChangeState, FloatingContent, Track
 from portal.drafting.imports.losses import Loss
 
 ADDRESS_STYLE: Final = "LetterRecipient"
+COPIES_STYLE: Final = "LetterCopies"
 
 
 def format_inside_address(addressee: Mapping[str, Any], language: str) -> str:
@@ -26,8 +27,13 @@ def format_inside_address(addressee: Mapping[str, Any], language: str) -> str:
     names = build_addressee_block(name, office, person, language)
     lines = [*address, *names] if language == "ja" else [*reversed(names), *address]
     lines = join_address_blocks([[line for line in lines if line], *list_recipient_blocks(addressee)])
-    lines += [f"cc: {line}" for line in addressee.get("cc") or ()]
+    lines += format_copies(addressee.get("cc") or ()).splitlines()
     return "\n".join(" ".join(line.split()) for line in lines)
+
+
+def format_copies(copies: Sequence[str]) -> str:
+    """Return a labelled line for each copy recipient."""
+    return "\n".join(f"cc: {' '.join(line.split())}" for line in copies)
 
 
 def get_address_bookmark(text: str) -> str:
@@ -36,18 +42,21 @@ def get_address_bookmark(text: str) -> str:
 
 
 def remove_inside_addresses(stream: Sequence[TrackedChar]) -> tuple[list[TrackedChar], list[FloatingContent]]:
-    """Return *stream* without its inside addresses, and those of them that were edited."""
+    """Return *stream* without its inside addresses and copies, and those of them that were edited."""
     kept: list[TrackedChar] = []
     edited, start = [], 0
     for end, last in enumerate(stream, 1):
         if last.ends is None:
             continue
         paragraph, start = stream[start:end], end
-        if last.ends.style != ADDRESS_STYLE:
+        if last.ends.style not in {ADDRESS_STYLE, COPIES_STYLE}:
             kept += paragraph
             continue
         text = "".join(char.text for char in paragraph[:-1] if char.state is not ChangeState.gone)
         bookmark = get_address_bookmark(text)
         if len(paragraph) > 1 and not any(name.startswith(bookmark) for name in last.ends.names):
+            if last.ends.style == COPIES_STYLE:  # Without its label, a line would be read as an address.
+                lines = (line.strip().removeprefix("cc:") for line in text.splitlines())
+                text = format_copies([line for line in lines if line])
             edited.append(FloatingContent(text=text, loss=Loss.recipient, by=None))
     return [*kept, *stream[start:]], edited

@@ -20,7 +20,7 @@ from lxml import etree
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.drafting.docx.structure import CONTENT_TYPES, RELATIONS, URL_ATTRIBUTE, R, W
+from portal.drafting.docx.structure import CONTENT_TYPES, MAX_PROPERTY_LENGTH, RELATIONS, URL_ATTRIBUTE, R, W
 
 MAX_BYTES: Final = 10 * 2**20
 """Maximum size of the uploaded file, in bytes."""
@@ -184,7 +184,7 @@ class _Package:
             if path in self._names:
                 for element in self._xml(path):
                     name = element.get("name") or etree.QName(element).localname
-                    properties[name] = "".join(element.itertext())[:200]
+                    properties[name] = "".join(element.itertext())[:MAX_PROPERTY_LENGTH]
         return properties
 
     def _read(self, name: str) -> bytes:

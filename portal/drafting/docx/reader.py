@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from portal.core.gc_pause import pause_gc
@@ -31,6 +31,7 @@ from portal.drafting.docx.inside_address import remove_inside_addresses
 from portal.drafting.docx.package import MAX_PARAGRAPHS, DocxParts, make_file_error
 from portal.drafting.docx.structure import (
     DIGEST_NAME,
+    UNPRINTED_SUBJECT_NAME,
     PassageKind,
     W,
     assign_bookmark_names,
@@ -90,6 +91,9 @@ def read_docx_edits(file: DocxParts, document: Document, revision: int) -> DocxI
     word_comments = _parse_comments(file.comments)
     untracked = ChangeAuthor(file.about.get("lastModifiedBy", ""), None, tracked=False)
     stream, reader = read_char_stream(file, word_comments, untracked)
+    has_subject = any(name.endswith("_subject") for char in stream if char.ends for name in char.ends.names)
+    if has_subject and not any(name.startswith(UNPRINTED_SUBJECT_NAME) for name in file.about):
+        document = replace(document, subject_style={})  # Earlier exports have a paragraph for every subject.
     docx_passages = list_docx_passages(document, revision)
     text = AcceptedText(
         docx_passages,

@@ -11,7 +11,7 @@ from typing import Final
 from portal.core.i18n.messages import msg
 from portal.document.alignment import PassageLocation
 from portal.document.blocks import HEAD_KINDS
-from portal.document.document import Block, Document
+from portal.document.document import Block, Document, SubjectStyle
 from portal.document.inline import Run, scan_inline
 from portal.document.plain_text import format_deadline_mark
 
@@ -28,6 +28,11 @@ DIGEST_NAME: Final = "Rensho digest"
 """The custom document property that holds the digest of the exported revision."""
 SUBJECT_STYLE_NAME: Final = "Rensho subject style "
 """With a language, the custom document property that holds the style of its subject."""
+
+UNPRINTED_SUBJECT_NAME: Final = "Rensho unprinted subject "
+"""With a language, the custom document property that holds a subject which the text leaves out."""
+MAX_PROPERTY_LENGTH: Final = 255
+"""Word cuts a longer document property."""
 
 APPENDIX_STYLE: Final = "AppendixHeading"
 """The id of the style of an appendix's heading, without its level."""
@@ -97,6 +102,11 @@ class DocxPassage:
     def text(self) -> str:
         return "".join(char.text for char in self.chars)
 
+    @property
+    def is_omitted(self) -> bool:
+        """Whether this is an unprinted subject, which has no paragraph but marks the start of the text."""
+        return self.kind is PassageKind.subject and not self.source
+
 
 NOTE_MARK: Final = "\ufffc"
 """The placeholder for a footnote in a passage's text."""
@@ -111,6 +121,12 @@ def render_return_instructions(language: str, revision: int) -> str:
         "association or, while the draft is out for comments, select “Upload edited Word file” on its page.",
         n=revision,
     ).render(language)
+
+
+def omits_subject(document: Document, language: str) -> bool:
+    """Return True if the subject is a document property instead of a paragraph, because it is not printed."""
+    is_unprinted = document.subject_style.get(language) is SubjectStyle.unprinted
+    return is_unprinted and len(document.subject[language]) <= MAX_PROPERTY_LENGTH
 
 
 def list_docx_passages(document: Document, revision: int) -> tuple[DocxPassage, ...]:
@@ -133,7 +149,8 @@ def _iter_language_passages(document: Document, language: str, revision: int) ->
         return DocxPassage(language, place, kind, text, _to_plain_chars(text))
 
     yield plain_passage(("", "guide"), PassageKind.guide, render_return_instructions(language, revision))
-    yield plain_passage(("", ""), PassageKind.subject, document.subject[language])
+    subject = "" if omits_subject(document, language) else document.subject[language]
+    yield plain_passage(("", ""), PassageKind.subject, subject)
     for section in document.sections[language]:
         if section.heading:
             kind = PassageKind.appendix if section.appendix else PassageKind.heading

@@ -66,6 +66,7 @@ STYLES: Final = (
         for level in range(1, MAX_HEADING_LEVEL + 1)
     )
     + _build_paragraph_style("LetterRecipient", "Letter Recipient", '<w:spacing w:after="360"/>')
+    + _build_paragraph_style("LetterCopies", "Letter Copies", '<w:spacing w:before="240"/>', "", "BodyText")
     + _build_paragraph_style("LetterLegend", "Letter Legend", _HEAD_SPACING, f"<w:rFonts {_HEADING_FONTS}/>")
     + _build_paragraph_style("LetterReference", "Letter Reference", _HEAD_SPACING)
     + _build_paragraph_style(

@@ -19,17 +19,19 @@ from lxml.builder import ElementMaker
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.document.document import Document
 from portal.drafting.docx.body import LOCALES, DocxBody, build_text_run, build_val_element, set_attributes, w
-from portal.drafting.docx.inside_address import format_inside_address
+from portal.drafting.docx.inside_address import format_copies, format_inside_address
 from portal.drafting.docx.structure import (
     CONTENT_TYPES,
     CUSTOM,
     DIGEST_NAME,
     RELATIONS,
     SUBJECT_STYLE_NAME,
+    UNPRINTED_SUBJECT_NAME,
     VALUES,
     PassageKind,
     R,
     list_docx_passages,
+    omits_subject,
 )
 from portal.drafting.docx.styles import STYLES
 
@@ -80,7 +82,8 @@ def write_docx(
             document,
             language,
             numbered=numbered,
-            address=format_inside_address(addressee or {}, language),
+            address=format_inside_address({**(addressee or {}), "cc": ()}, language),
+            copies=format_copies((addressee or {}).get("cc") or ()),
             sender=get_localized_text(sender, language) if sender else "",
         )
         body.end_part(number, last=number == len(document.languages))
@@ -206,6 +209,11 @@ def _build_custom_properties(document: Document, metadata: DocxMetadata) -> Any:
         "Rensho revision": str(metadata.revision),
         DIGEST_NAME: document.digest,
         **{SUBJECT_STYLE_NAME + code: style.value for code, style in document.subject_style.items()},
+        **{
+            UNPRINTED_SUBJECT_NAME + code: subject
+            for code, subject in document.subject.items()
+            if omits_subject(document, code)
+        },
     }
     return maker.Properties(
         *(

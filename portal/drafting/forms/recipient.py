@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from difflib import SequenceMatcher
@@ -139,7 +140,7 @@ class EditorRecipientForm(RecipientForm):
 
 def _with_address(imported: ImportedLetter, text: str) -> ImportedLetter:
     """Return the letter with the recipients and copies of a text that `format_inside_address` wrote."""
-    address, *copies = text.split("\ncc: ")
+    address, *copies = re.split("(?:^|\n)cc: ", text)
     return replace(
         imported,
         assignments=tuple(Assignment(block, Part.recipient) for block in address.split("\n\n")),

@@ -40,7 +40,7 @@ from portal.drafting.docx.drawings import DocxImage
 from portal.drafting.docx.formatting import find_child, get_val_attribute, parse_number
 from portal.drafting.docx.package import DocxParts
 from portal.drafting.docx.reader import get_source_digest, read_char_stream
-from portal.drafting.docx.structure import APPENDIX_STYLE, PassageKind, W
+from portal.drafting.docx.structure import APPENDIX_STYLE, UNPRINTED_SUBJECT_NAME, PassageKind, W
 from portal.drafting.images import prepare_image
 from portal.drafting.imports.languages import detect_language
 from portal.drafting.imports.losses import Body, Loss
@@ -197,6 +197,7 @@ def _add_paragraph(body: Body, runs: Sequence[Run], mark: ParagraphMark) -> None
 
 def _add_exported_paragraph(body: WordBody, runs: Sequence[Run], mark: ParagraphMark) -> None:
     """Add a paragraph of a file that Rensho exported, in which demands and languages can be recognized."""
+    _add_unprinted_subject(body, mark)
     if mark.style == STYLE_IDS[PassageKind.guide]:
         return
     tags = (
@@ -216,6 +217,18 @@ def _add_exported_paragraph(body: WordBody, runs: Sequence[Run], mark: Paragraph
         body.add_heading(runs, mark.format.heading, appendix=mark.style.startswith(APPENDIX_STYLE))
     else:
         _add_paragraph(body, runs, mark)
+
+
+def _add_unprinted_subject(body: WordBody, mark: ParagraphMark) -> None:
+    """Start a language whose subject has no paragraph, if *mark* has the first of its bookmarks."""
+    for key, subject in body.properties.items():
+        language = key.removeprefix(UNPRINTED_SUBJECT_NAME)
+        if language == key or not LANGUAGE.fullmatch(language) or language in body.languages.values():
+            continue
+        if any(re.match(f"{language.replace('-', '_')}_[a-z]", name) for name in mark.names):
+            start = len(body.entries) if body.languages else 0
+            body.languages[start], body.image_count = language, 0
+            body.entries.insert(start, Heading(" ".join(subject.split()), 0))
 
 
 def prepare_imported_image(image: DocxImage) -> tuple[BodyImage, bytes]:

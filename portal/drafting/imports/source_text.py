@@ -12,7 +12,7 @@ from typing import Any, Final
 from portal.drafting.docx.body import STYLE_IDS
 from portal.drafting.docx.formatting import WordFormatting, find_child, get_font_name, get_val_attribute
 from portal.drafting.docx.forms import read_stored_text
-from portal.drafting.docx.inside_address import ADDRESS_STYLE
+from portal.drafting.docx.inside_address import ADDRESS_STYLE, COPIES_STYLE
 from portal.drafting.docx.package import DocxParts
 from portal.drafting.docx.structure import PassageKind, W
 from portal.drafting.imports.losses import SourceText
@@ -72,8 +72,12 @@ def scan_docx(file: DocxParts) -> SourceText:
         ):
             continue
         if name == "p":
-            # An export adds both to the text. An edited address has a notice of its own.
-            if get_val_attribute(element, "pPr", "pStyle") in {STYLE_IDS[PassageKind.guide], ADDRESS_STYLE}:
+            # An export adds these to the text. An edited address has a notice of its own.
+            if get_val_attribute(element, "pPr", "pStyle") in {
+                STYLE_IDS[PassageKind.guide],
+                ADDRESS_STYLE,
+                COPIES_STYLE,
+            }:
                 continue
             counted = all(find_child(element, "pPr", "rPr", tag) is None for tag in ("del", "moveFrom"))
             source.optional.append(

@@ -1,11 +1,12 @@
 """Legends, references, enclosures, appendices and images survive a round trip through Word."""
 
 from copy import deepcopy
+from dataclasses import replace
 
 import pytest
 
 from portal.document.blocks import Heading, build_sections, list_entries
-from portal.document.document import Block, BlockKind
+from portal.document.document import Block, BlockKind, SubjectStyle
 from portal.document.plain_text import ParsedText
 from portal.drafting.docx.drawings import DocxImage
 from portal.drafting.docx.writer import write_docx
@@ -150,3 +151,44 @@ def test_rotated_or_added_image_is_reported(edit):
     word, _, run = open_at_chart()
     edit(run)
     assert read_edits(word.save()) == (OUTLINE, [IMAGE_ERROR])
+
+
+ADDRESSEE = {"names": {"en": "Port Ltd"}, "cc": ["Ministry of Trade"]}
+UNPRINTED = replace(LETTER, subject_style=dict.fromkeys(LETTER.languages, SubjectStyle.unprinted))
+
+
+def test_export_leaves_out_an_unprinted_subject_and_puts_copies_after_the_enclosures():
+    data = write_docx(UNPRINTED, ABOUT, images=IMAGES, addressee=ADDRESSEE)
+    body = read_part(data, "word/document.xml").decode()
+    assert "Berth levy" not in body
+    assert body.index("Enclosure: Survey") < body.index("cc: Ministry of Trade") < body.index(">Berths<")
+    for file in (data, EXPORT):  # The second has the subject, as earlier exports do.
+        result = import_letter(file, UNPRINTED)
+        assert (result.changes, result.unplaced) == ((), ())
+    imported = import_file(data, "letter.docx")
+    assert (imported.to_document(""), imported.notices) == (UNPRINTED, ())
+
+
+@pytest.mark.parametrize("head", [[], ENTRIES[:2]])
+def test_paragraph_can_be_added_at_the_start_of_a_letter_without_a_printed_subject(head):
+    text = ParsedText("Berth levy", build_sections([*head, *ENTRIES[2:5]]), SubjectStyle.unprinted)
+    letter = ImportedLetter({"en": text}).to_document("")
+    word = WordSimulator(write_docx(letter, ABOUT))
+    word.type("The levy would", 0, "We object.")
+    word.enter("The levy would", len("We object."))
+    result = import_letter(word.save(), letter)
+    entries = list_entries(apply_imported_changes(result, "en", letter).sections)
+    assert [e.text for e in entries] == [
+        *(e.text for e in head),
+        "We object.",
+        *(e.text for e in ENTRIES[2:5]),
+    ]
+    imported = import_file(word.save(), "letter.docx").texts["en"]
+    assert [e.text for e in list_entries(imported.sections)] == [e.text for e in entries]
+
+
+def test_edited_copies_are_reported_and_change_no_text():
+    word = WordSimulator(write_docx(UNPRINTED, ABOUT, images=IMAGES, addressee=ADDRESSEE))
+    word.replace("cc: Ministry", "Office")
+    assert import_letter(word.save(), UNPRINTED).changes == ()
+    assert import_file(word.save(), "letter.docx").edited_addresses == ("cc: Office of Trade",)

@@ -2,6 +2,8 @@
 
 import pytest
 
+from portal import db
+from portal.campaigns import service as campaigns
 from portal.drafting.imports.reader import import_file
 from tests.drafting.docx.word_editor import WordSimulator
 from tests.drafting.letters import export_to_word
@@ -124,3 +126,19 @@ def test_file_that_is_uploaded_again_adds_only_its_new_comments(draft):
 def test_subject_style_survives_export_and_import(draft):
     imported = import_file(export_to_word(draft.revision.document), "letter.docx")
     assert imported.texts["en"].subject_style == "plain"
+
+
+@pytest.mark.variation
+def test_copy_that_is_edited_in_word_leaves_the_recipient_as_it_is(draft):
+    view = db.fetch(campaigns.load_campaign, draft.scenario.campaign_id)
+    values = {"title": view.title, "summary": view.summary, "order_rule": view.order_rule}
+    addressee = {**view.addressee, "cc": ["Toll Board"]}
+    db.run(
+        campaigns.update_campaign, draft.scenario.staff, campaign_id=view.id, addressee=addressee, **values
+    )
+    word = draft.download()
+    word.replace("Toll Board", "Port Board")
+    assert draft.submit(draft.upload(word.save()), "Save").status_code == 303
+    saved = db.fetch(campaigns.load_campaign, view.id).addressee
+    assert (saved["names"], saved["cc"]) == (view.addressee["names"], ["Port Board"])
+    assert "Board" not in draft.text
