@@ -97,7 +97,8 @@ def find_copy_for(
     is_insider = member_ids is None or any(key in list_signatory_ids(session, row) for key in member_ids)
     if not (row.published_at or (is_insider and row.sealed_at)):
         return None
-    addenda = queries.build_addenda(session, row, "public", with_unpublished=is_insider)
+    supplements = queries.list_sealed_supplements(session, row) if is_insider else ()
+    addenda = queries.build_addenda(session, row, "public", unpublished_ids={one.id for one in supplements})
     projection = session.get_one(Edition, (row.id, "public")).projection
     if not (kind := choose_copy_kind(projection, addenda)):
         return None

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 from itertools import takewhile
@@ -76,6 +76,19 @@ def publish_additions(session: Session, act: Actor, original: Issue) -> list[str
     round_ids: list[str] = []
     if original.state is not IssueState.published:
         return round_ids
+    for row in _iter_additions(session, original):
+        if entries := list_narrowed_entries(session, row, row.reserved_at):
+            emails.notify_name_withheld(
+                session, act, row, entries[0]["member"], was_scheduled=False, is_elsewhere=True
+            )
+            break
+        _transition_issue(session, act, row.id, IssueState.published)
+        round_ids.append(row.round_id)
+    return round_ids
+
+
+def _iter_additions(session: Session, original: Issue) -> Iterator[Issue]:
+    """Yield the supplements that are published with their letter, unless a name has since been narrowed."""
     for row in queries.list_sealed_supplements(session, original):
         if row.state is IssueState.sealed:
             if (
@@ -83,15 +96,8 @@ def publish_additions(session: Session, act: Actor, original: Issue) -> list[str
                 or queries.get_name_removals(queries.list_notices(session, row.id), "public")
                 or not signoffs.get_round_unchecked(session, row.round_id).collects_late_signatures
             ):
-                break
-            if entries := list_narrowed_entries(session, row, row.reserved_at):
-                emails.notify_name_withheld(
-                    session, act, row, entries[0]["member"], was_scheduled=False, is_elsewhere=True
-                )
-                break
-            _transition_issue(session, act, row.id, IssueState.published)
-            round_ids.append(row.round_id)
-    return round_ids
+                return
+            yield row
 
 
 def get_embargo_end(session: Session, issue_id: str) -> datetime | None:
@@ -452,6 +458,22 @@ def preview_public_letter(session: Session, act: Actor, *, issue_id: str) -> Pub
     _, projection = get_edition(session, act, issue_id=issue_id, name="public")
     page = _build_public_page(session, session.get_one(Issue, issue_id), projection)
     return replace(page, embargo=get_embargo_end(session, issue_id))
+
+
+def preview_publication(session: Session, act: Actor, *, issue_id: str) -> PublicLetterPage:
+    """Like `preview_public_letter`, but count the supplements that are published with the letter."""
+    require_permission(act, Permission.letter_publish)
+    page, row = preview_public_letter(session, act, issue_id=issue_id), session.get_one(Issue, issue_id)
+    additions = takewhile(
+        lambda addition: not list_narrowed_entries(session, addition, addition.reserved_at),
+        _iter_additions(session, row) if row.state is IssueState.sealed else (),
+    )
+    ids = {addition.id for addition in additions}
+    return (
+        replace(page, sequel=queries.build_addenda(session, row, "public", unpublished_ids=ids))
+        if ids
+        else page
+    )
 
 
 def get_addenda(

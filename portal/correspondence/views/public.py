@@ -180,7 +180,7 @@ def early_kit(issue_id: str) -> ResponseReturnValue:
 
 def preview_press_statement(issue_id: str, is_delivered: bool) -> tuple[press_text.PressText, Document]:
     """Return the saved or suggested prose, and the whole statement, as they would be published."""
-    page = db.read(letters.preview_public_letter, current_actor(), issue_id=issue_id)
+    page = db.read(letters.preview_publication, current_actor(), issue_id=issue_id)
     text = db.fetch(press.load_press_text, page, db.fetch(press.suggest_press_text, page, is_delivered))
     return text, _build_statement(page, text)
 
@@ -189,7 +189,7 @@ def preview_press_statement(issue_id: str, is_delivered: bool) -> tuple[press_te
 def publication(issue_id: str) -> ResponseReturnValue:
     """Edit the press statement, or set the embargo with it."""
     act, typed = current_actor(), press_text.read_press_fields(request.form)
-    page = db.read(letters.preview_public_letter, act, issue_id=issue_id)
+    page = db.read(letters.preview_publication, act, issue_id=issue_id)
     form, is_saving = forms.EmbargoForm(), "save" in request.form and typed is not None
     result = submit_form(
         Form() if is_saving else form,

@@ -98,20 +98,20 @@ def build_addenda(
     edition: str,
     *,
     internal: bool = False,
-    with_unpublished: bool = False,
+    unpublished_ids: Collection[str] = (),
     letter_edition: str = "public",
 ) -> LetterAddenda:
     """Build the addenda that the holder of this edition of a sealed letter may see.
 
     For a statement, ``addressee`` gives the association's own view: its one edition with every supplement.
     *internal* is for totals that only staff see: it also counts merged members once if they are not named.
-    *with_unpublished* includes unpublished supplements in the public edition's addenda.
+    *unpublished_ids* are the unpublished supplements to include in the public edition's addenda.
 
     A supplement's addenda include its letter's, in *letter_edition*. Holding a supplement gives no right to
     its letter, so the default is what anyone can see, and that is nothing until both are published.
     """
     visible = set(Consent) if internal else VISIBLE_CONSENTS[EditionKind(edition)]
-    addenda = _build_addenda(session, row, edition, with_unpublished=with_unpublished)
+    addenda = _build_addenda(session, row, edition, unpublished_ids=unpublished_ids)
     if addenda.first is None:
         return _deduct_duplicates(session, row, addenda, visible)
     original = get_issue_by_reference(session, addenda.first.reference)
@@ -122,7 +122,12 @@ def build_addenda(
 
 
 def _build_addenda(
-    session: Session, row: Issue, edition: str, *, counts_only: bool = False, with_unpublished: bool = False
+    session: Session,
+    row: Issue,
+    edition: str,
+    *,
+    counts_only: bool = False,
+    unpublished_ids: Collection[str] = (),
 ) -> LetterAddenda:
     """With *counts_only*, read the fullest edition and leave out the names."""
     rows = db.list_related(session, Edition.issue_id, row.id, where=_IS_FULLEST if counts_only else None)
@@ -172,7 +177,7 @@ def _build_addenda(
         ),
         supplements=tuple(
             _build_related_letter(
-                session, supplement, edition, counts_only=counts_only, with_unpublished=with_unpublished
+                session, supplement, edition, counts_only=counts_only, unpublished_ids=unpublished_ids
             )
             for supplement in list_sealed_supplements(session, row)
         ),
@@ -366,9 +371,9 @@ def describe_supplemented_letter(session: Session, first: Mapping[str, str]) -> 
 
 
 def _build_related_letter(
-    session: Session, row: Issue, edition: str, *, counts_only: bool, with_unpublished: bool
+    session: Session, row: Issue, edition: str, *, counts_only: bool, unpublished_ids: Collection[str]
 ) -> RelatedLetter:
-    is_visible = with_unpublished or edition != "public" or row.published_at is not None
+    is_visible = row.id in unpublished_ids or edition != "public" or row.published_at is not None
     return RelatedLetter(
         row.reference,
         row.state in IN_FORCE_STATES,
