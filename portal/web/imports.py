@@ -111,8 +111,9 @@ class ImportPreview:
     @property
     def header_rows(self) -> Options:
         """The rows that can be chosen as the header, each with its first cells."""
+        lines = self.report.top_lines or range(1, len(self.report.top) + 1)
         rows = {
-            str(index): f"{index + 1}: " + " · ".join([cell[:30] for cell in row if cell][:3])
+            str(index): f"{lines[index]}: " + " · ".join([cell[:30] for cell in row if cell][:3])
             for index, row in enumerate(self.report.top)
         }
         return _with_current({"-1": msg("No header row"), **rows}, str(self.report.header_row))

@@ -11,6 +11,7 @@ from portal.core.i18n.messages import msg, msg_plural
 from portal.table_imports.spreadsheets.notices import Notice
 from portal.table_imports.spreadsheets.table import ReadOptions
 from portal.table_imports.tables.choices import ImportChoices, Question
+from portal.table_imports.tables.reader import map_table, open_source
 from portal.table_imports.tables.report import CellIssue, ImportReport, SkippedRow
 from portal.table_imports.tables.schema import TableField, TableSchema
 from portal.table_imports.tables.serialization import (
@@ -160,3 +161,9 @@ def test_confirming_detects_settings_that_were_not_previewed(fields, has_changed
     form = {STATE_FIELD: ImportPreview(REPORT, SCHEMA).state, SETTINGS_FIELD: "1", **previewed, **fields}
     assert has_changed_settings(form, SCHEMA) is has_changed
     assert (read_import_choices(form, SCHEMA) == ImportChoices()) is (not fields)
+
+
+def test_header_row_options_count_blank_lines():
+    report = map_table(open_source(b"Our pets\n\nName,Kind\nRex,dog\n", SCHEMA), SCHEMA).layout
+    options = dict(ImportPreview(report_from_json(report_to_json(report)), SCHEMA).header_rows)
+    assert options["1"] == "3: Name · Kind"

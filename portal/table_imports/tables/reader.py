@@ -166,6 +166,7 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
         sheets=table.sheets,
         matching_sheets=find_matching_sheets(matcher, table) if len(table.sheets) > 1 else (),
         top=table.grid.rows(0, max(PREVIEW_ROWS, header + 2)),
+        top_lines=tuple(table.grid.lines[: max(PREVIEW_ROWS, header + 2)]),
         header_row=header,
         headings=get_row(grid, header),
         fields=columns.fields,

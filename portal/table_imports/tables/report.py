@@ -39,12 +39,13 @@ class ImportReport:
 
     ``headings`` and ``fields`` give each column's heading and field key (None if ignored), and ``guessed``
     the positions that were mapped without an exact heading. ``top`` holds the first rows as they are in the
-    file. ``warnings`` concern rows that are imported nevertheless.
+    file, and ``top_lines`` their line numbers. ``warnings`` concern rows that are imported nevertheless.
     """
 
     file: ReadOptions = field(default_factory=ReadOptions)
     sheets: tuple[str, ...] = ()
     top: tuple[tuple[str, ...], ...] = ()
+    top_lines: tuple[int, ...] = ()
     header_row: int = -1
     headings: tuple[str, ...] = ()
     fields: tuple[str | None, ...] = ()
