@@ -263,6 +263,7 @@ def test_proposal_is_shown_only_to_staff_and_its_company_until_countersigned(sit
     scenario.carry(1, 2)
     for path in ("/", status):
         assert "Accept name" in site.get(scenario.staff, path)
+    assert "asks to be named" not in site.get(scenario.officers[0], "/")
     scenario.countersign()
     assert NEW not in site.get(scenario.staff, status)
 
