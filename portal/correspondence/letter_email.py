@@ -27,7 +27,6 @@ from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import (
     SOURCE_LANGUAGE,
-    LazyMessage,
     get_localized_text,
     match_language,
     msg,
@@ -42,7 +41,9 @@ from portal.correspondence.earlier_addresses import EarlierAddresses, load_earli
 from portal.correspondence.edition_files import EditionFile, list_edition_files, split_later_files
 from portal.correspondence.models import Delivery, DeliveryChannel, DeliveryState
 from portal.correspondence.service import get_correspondence_issue, hide_secret_entry, log_delivery
+from portal.document.document import Section, document_from_json
 from portal.document.inline import to_plain_text
+from portal.drafting.imports.head_order import find_delivery_email, find_salutation
 from portal.identity.people.email_addresses import address_key
 from portal.letters import service as letters
 from portal.letters.dto import EditionView, IssueView
@@ -239,6 +240,17 @@ def _get_repeatable_states(*, has_mail_server: bool) -> set[DeliveryState]:
     return {DeliveryState.failed, *([DeliveryState.test_inbox] if has_mail_server else [])}
 
 
+def find_printed_address(draft: EmailDraft) -> str:
+    """Return the email address in the letter's head, for a first email. It is a guess for staff to check."""
+    sections = _get_own_sections(draft.issue.editions[0].projection, draft.language)
+    address = "" if draft.earlier else find_delivery_email(sections)
+    return "" if address_key(address) in draft.addresses.copies else address
+
+
+def _get_own_sections(record: Mapping[str, Any], language: str) -> Sequence[Section]:
+    return () if "pdf" in record else document_from_json(record).sections.get(language, ())
+
+
 def propose_email(draft: EmailDraft) -> dict[str, Any]:
     """Return the defaults for the fields of `LetterEmail`, except ``edition``.
 
@@ -346,19 +358,15 @@ def _build_cover_note(
     )
     letter, day = LayoutContext(record), date.fromisoformat(record["date"])
     # A Japanese salutation (拝啓) names nobody.
-    salutations = (
-        multilingual_message({language: to_plain_text(block["text"])})
-        for section in record["sections"].get(language, ())
-        for block in section["blocks"]
-        if block["kind"] == "salutation" and language != "ja"
-    )
+    own = find_salutation(_get_own_sections(record, language)) if language != "ja" else None
+    salutation = multilingual_message({language: to_plain_text(own.text)}) if own else None
     paragraphs = [
-        None if is_copy else next(salutations, build_salutation(company, person)),
+        None if is_copy else salutation or build_salutation(company, person),
         msg(
             "We write further to the letter “%(subject)s” (%(reference)s) from %(association)s. It is "
             "attached again for your convenience.",
             subject=multilingual_message(record["subject"]),
-            association=_drop_full_stop(record["association"]["names"], language),
+            association=multilingual_message(record["association"]["names"]),
             reference=record["reference"],
         )
         if is_further
@@ -367,7 +375,7 @@ def _build_cover_note(
             "Please find attached the letter “%(subject)s” from %(association)s. Its verification "
             "number is %(reference)s.",
             subject=multilingual_message(record["subject"]),
-            association=_drop_full_stop(record["association"]["names"], language),
+            association=multilingual_message(record["association"]["names"]),
             reference=record["reference"],
         )
         if "pdf" in record
@@ -384,7 +392,7 @@ def _build_cover_note(
         else None,
         msg(
             "The letter is addressed to %(name)s.",
-            name=_drop_full_stop(record["addressee"]["names"], language),
+            name=multilingual_message(record["addressee"]["names"]),
         )
         if is_copy and company
         else None,
@@ -396,13 +404,6 @@ def _build_cover_note(
         msg("Kind regards,"),
     ]
     return "\n\n".join(paragraph.render(language) for paragraph in paragraphs if paragraph)
-
-
-def _drop_full_stop(names: Mapping[str, str], language: str) -> LazyMessage:
-    """Return a name that can end an English sentence, even if it ends in "Inc."."""
-    return multilingual_message(
-        {key: name if language == "ja" else name.removesuffix(".") for key, name in names.items()}
-    )
 
 
 def send_letter(

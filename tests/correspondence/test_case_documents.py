@@ -307,14 +307,10 @@ def test_name_removed_since_a_demand_cited_it_is_omitted_unless_staff_keep_it(ap
     assert "Write to Company 0" in read_draft(issued, purpose="regulator")
 
 
-def test_pasted_letter_without_demands_is_followed_up_without_assumptions(issued):
-    kinds = {
-        "legend": "Without prejudice",
-        "salutation": "Dear Minister,",
-        "paragraph": "Old.",
-        "closing": "Yours,",
-    }
-    sections = build_sections(Block("", BlockKind(kind), text) for kind, text in kinds.items())
+@pytest.mark.parametrize("kind", ["salutation", "paragraph"])
+def test_pasted_letter_without_demands_is_followed_up_without_assumptions(issued, kind):
+    kinds = {"Without prejudice": "legend", "Dear Minister,": kind, "Old.": "paragraph", "Yours,": "closing"}
+    sections = build_sections(Block("", BlockKind(kind), text) for text, kind in kinds.items())
     text = Document(("en",), "en", {"en": "Fees"}, {"en": sections})
     letter = {**issued.letter.editions[0].projection, **text.as_json(), "delivery": {}}
     case = documents.EscalationCase(letter, issued.get_addenda(), ())

@@ -87,3 +87,17 @@ def test_request_for_a_reply_is_not_quoted(source, expected):
 def test_quotation_does_not_announce_text_that_is_left_out(source, expected):
     letter = import_text(source.replace("|", "\n\n"), markdown=True).to_document("Fees")
     assert quote(letter.as_json()) == expected
+
+
+@pytest.mark.parametrize(
+    "head",
+    [
+        "By email: legal@lumen.example|Dear Ms Whitlock|**Use of our books**",
+        "Dear Ms Whitlock|Re: Use of our books",
+        "Without prejudice|Your ref: 12/345|Dear Ms Whitlock,",
+    ],
+)
+def test_head_that_stays_in_the_text_is_not_quoted(head):
+    source = f"Ms Dana Whitlock|Lumen AI, Inc.|{head}|Fees rose.|Sales fell.|We object.|That is all."
+    letter = import_text(source.replace("|", "\n\n"), markdown=True).to_document("Fees")
+    assert quote(letter.as_json()) == "“Fees rose.”“Sales fell.”“We object.”"

@@ -23,6 +23,8 @@ from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound, ValidationError
 from portal.correspondence import email_outcomes, letter_email, service
 from portal.correspondence.letter_email import LetterEmail
+from portal.document.blocks import build_sections
+from portal.document.document import Block, BlockKind, Document
 from portal.drafting.models import Letter
 from portal.letters import service as letters
 from portal.letters.file_names import build_file_name
@@ -182,13 +184,17 @@ def test_draft_has_us_date_and_shortened_subject(office, monkeypatch):
 @pytest.mark.variation
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_cover_note_reuses_salutation_except_in_japanese(office, monkeypatch, language):
-    sections = {language: [{"blocks": [{"kind": "salutation", "text": "Dear **Minister**"}]}]}
-    changes = {"sections": sections, "presentation": {"recipient_language": language}}
+    lines = ("By email: legal@lumen.example", "Dear **Minister**", "Write to us at info@guild.example today.")
+    sections = build_sections(Block("", BlockKind.paragraph, line) for line in lines)
+    text = Document((language,), language, {language: "Fees"}, {language: sections})
+    changes = {**text.as_json(), "presentation": {"recipient_language": language}}
     editions = [replace(one, projection={**one.projection, **changes}) for one in office.letter.editions]
     issue = replace(office.letter, editions=tuple(editions))
     monkeypatch.setattr(letter_email, "get_correspondence_issue", lambda *_args, **_kwargs: issue)
     draft = office.issued.run(letter_email.build_draft, office.staff, house=office.house)
     assert draft.main.note.startswith("Dear Minister\n\n") == (language == "en")
+    assert letter_email.find_printed_address(draft) == "legal@lumen.example"
+    assert "legal@lumen.example" not in letter_email.propose_email(draft)["to"], "a program gets no guess"
 
 
 def attachments(message):

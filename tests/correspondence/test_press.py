@@ -260,3 +260,10 @@ def test_follow_up_states_the_first_complaint_only_once_that_is_public(issued):
     ]
     assert "We write further" not in before + after
     assert "Demand 1: “Stop using" in after
+
+
+def test_statement_has_one_full_stop_after_a_name_that_ends_in_one(issued):
+    page = issued.run(letters.preview_public_letter)
+    changes = {"addressee": {"names": {"en": "Lumen AI, Inc."}}, "subject_style": {"en": "unprinted"}}
+    page = replace(page, projection={**page.projection, **changes})
+    assert "wrote to Lumen AI, Inc.\n" in db.fetch(press.suggest_press_text, page, True).texts["en"]

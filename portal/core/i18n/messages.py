@@ -89,6 +89,14 @@ def load_catalogue(language: str) -> gettext.NullTranslations:
     return gettext.translation("messages", str(TRANSLATIONS), languages=[code], fallback=True)
 
 
+def _remove_duplicate_full_stops(text: str, params: Mapping[str, object]) -> str:
+    """Remove the sentence's full stop after a value that ends with its own, such as "Aoba Studio Inc."."""
+    for value in params.values():
+        if isinstance(value, str) and value.endswith(".") and value.strip("."):
+            text = text.replace(f"{value}.", value)
+    return text
+
+
 @dataclass(frozen=True)
 class LazyMessage:
     """A message id (English text with ``%(name)s`` placeholders) and its parameters.
@@ -115,7 +123,7 @@ class LazyMessage:
             for key, value in self.params.items()
         }
         # Skip formatting when there are no parameters, so that a literal "100 %" is left intact.
-        return text % values if values else text
+        return _remove_duplicate_full_stops(text % values, values) if values else text
 
     def render_by_language(self, languages: Iterable[str]) -> dict[str, str]:
         """Return the text keyed by language, the form in which records store it."""

@@ -12,6 +12,7 @@ from portal.document.blocks import split_at_signature
 from portal.document.document import BlockKind, Section, document_from_json
 from portal.document.inline import to_plain_text
 from portal.document.numbering import JAPANESE_FORMULAS
+from portal.drafting.imports.head_order import map_head_blocks
 
 _OPENING_PARAGRAPHS: Final = 3
 _SHORT_EXTRACT: Final = {"facts": None, "finding": 1, "law": 2, "frame": 2}
@@ -81,6 +82,7 @@ def quote_complaint(letter: Mapping[str, Any], *, with_law: bool = True) -> list
 def _list_paragraphs(sections: Sequence[Section], subject: str, *, with_law: bool) -> list[str]:
     has_facts = any(section.id == "facts" for section in sections)
     kinds = {BlockKind.paragraph, BlockKind.item, BlockKind.quote} if has_facts else {BlockKind.paragraph}
+    head = map_head_blocks(sections)
     paragraphs: dict[tuple[int, int], str] = {}
     for number, section in enumerate(sections):
         if has_facts and not with_law and section.id.startswith(_LEGAL_SECTIONS):
@@ -88,6 +90,8 @@ def _list_paragraphs(sections: Sequence[Section], subject: str, *, with_law: boo
         for index, block in enumerate(
             section.blocks[: _SHORT_EXTRACT.get(section.id, 0) if has_facts else None]
         ):
+            if not number and block in head:
+                continue
             text = _ASIDES.sub("", _GREETING.sub("", to_plain_text(block.text).replace("\n", " ")))
             has_room = has_facts or len(paragraphs) < _OPENING_PARAGRAPHS
             if has_room and text and block.kind in kinds and text not in {subject, *JAPANESE_FORMULAS}:

@@ -17,6 +17,7 @@ from portal.document.document import MAX_SUBJECT, Block, BlockKind, Document, do
 from portal.document.inline import escape_inline, to_plain_text
 from portal.document.numbering import JAPANESE_FORMULAS
 from portal.drafting.composition.formulas import remove_demand_summary
+from portal.drafting.imports.head_order import find_salutation
 
 
 def build_follow_up_letter(
@@ -88,7 +89,10 @@ def _iter_reused_opening(case: EscalationCase, original: Document, language: str
             text = remove_demand_summary(block.text, case.brief, language) if case.brief else block.text
             yield replace(block, text=text)
         else:
-            return
+            break
+    salutation = find_salutation(original.sections[language])
+    if salutation and salutation.kind is BlockKind.paragraph and not case.from_template:
+        yield replace(salutation, kind=BlockKind.salutation)
 
 
 def _update_citations(block: Block, annexes: AnnexLetters) -> Block:

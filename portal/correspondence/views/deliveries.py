@@ -89,6 +89,7 @@ def send(issue_id: str) -> ResponseReturnValue:
         return "", 204
     defaults = letter_email.propose_email(draft)
     defaults |= {name: ", ".join(defaults[name]) for name in ("to", "cc")}
+    defaults["to"] = defaults["to"] or letter_email.find_printed_address(draft)
     form = forms.LetterEmailForm(
         data=defaults | _restore_email(key, draft) | {"default_note": draft.main.note}
     )

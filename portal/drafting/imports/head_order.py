@@ -2,16 +2,24 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
+from dataclasses import replace
+from itertools import takewhile
 from typing import Final
 
-from portal.document.document import Block, BlockKind
+from portal.document.blocks import HEAD_KINDS
+from portal.document.document import Block, BlockKind, Section
 from portal.document.inline import Run, write_inline
+from portal.drafting.imports.conventions import DELIVERY
 from portal.drafting.imports.languages import detect_language
-from portal.drafting.imports.parts import MAX_HEAD, Part
-from portal.drafting.imports.passages import Passage
+from portal.drafting.imports.parts import MAX_HEAD, Part, guess_head
+from portal.drafting.imports.passages import Passage, split_passages
 
 _TEXT_PARTS: Final = frozenset({Part.salutation, Part.body})
+_OPENING_KINDS: Final = frozenset({*HEAD_KINDS, BlockKind.salutation, BlockKind.paragraph})
+_EMAIL: Final = re.compile(r"\w[\w.+'’-]*@[\w-]+(?:\.[\w-]+)+")
+_COPY: Final = re.compile(r"\b(?:b?cc|cop(?:y|ies|ied))\b", re.IGNORECASE)
 
 
 def keep_head_order(
@@ -48,6 +56,30 @@ def keep_head_order(
         (new, group if new is old else [_make_paragraph(p) for p in group])
         for new, (old, group) in zip(parts, assigned, strict=True)
     ]
+
+
+def map_head_blocks(sections: Sequence[Section]) -> dict[Block, Part]:
+    """Return the blocks above the body with their parts, including those that were kept as paragraphs."""
+    opening = sections[0].blocks[:MAX_HEAD] if sections and not sections[0].heading else ()
+    blocks = list(takewhile(lambda block: block.kind in _OPENING_KINDS, opening))
+    passages = [replace(p, block=n) for n, block in enumerate(blocks) for p in split_passages([block])]
+    parts = list(takewhile(lambda part: part is not Part.body, guess_head(passages)))
+    body = {passage.block for passage in passages[len(parts) :]}
+    return {blocks[p.block]: part for p, part in zip(passages, parts, strict=False) if p.block not in body}
+
+
+def find_salutation(sections: Sequence[Section]) -> Block | None:
+    """Return the salutation. Below a line such as "By email: …", an imported one is a paragraph."""
+    marked = (block for section in sections for block in section.blocks if block.kind is BlockKind.salutation)
+    guessed = (block for block, part in map_head_blocks(sections).items() if part is Part.salutation)
+    return next(marked, None) or next(guessed, None)
+
+
+def find_delivery_email(sections: Sequence[Section]) -> str:
+    """Return the first address in a line of the head such as "By email: …", unless that line names a copy."""
+    lines = (p.line for block in map_head_blocks(sections) for p in split_passages([block]))
+    matches = (_EMAIL.search(line) for line in lines if DELIVERY.match(line) and not _COPY.search(line))
+    return next((match[0] for match in matches if match), "")
 
 
 def _make_paragraph(passage: Passage) -> Passage:

@@ -22,7 +22,8 @@ from portal.document.validation import validate_document
 from portal.drafting import service, working_copy
 from portal.drafting.finished_pdf import attach_pdf, store_pdf
 from portal.drafting.images import store_images
-from portal.drafting.imports.conventions import SUBJECT_LABEL, is_salutation
+from portal.drafting.imports.conventions import SUBJECT_LABEL
+from portal.drafting.imports.head_order import find_salutation, map_head_blocks
 from portal.drafting.imports.letterhead import NO_LETTERHEAD, Letterhead
 from portal.drafting.imports.losses import ImportNotice, Loss, summarize_losses
 from portal.drafting.imports.parts import PART_LABELS, REPLACED_PARTS, Assignment, Part
@@ -36,8 +37,6 @@ if TYPE_CHECKING:
     from portal.drafting.imports.reader import ImportedLetter
 
 _HEAD_KINDS: Final = frozenset({BlockKind.reference, BlockKind.legend})
-_MAX_OPENING: Final = 6
-"""The number of paragraphs among which a salutation is looked for."""
 
 
 def load_letterhead(session: Session, act: Actor) -> Letterhead:
@@ -215,10 +214,9 @@ def _drop_recipient_blocks(document: Document) -> Document:
         kinds = {BlockKind.reference} if code == "ja" else {BlockKind.reference, BlockKind.salutation}
         blocks = list(document.iter_blocks(code))
         dropped = [block for block in blocks if block.kind in kinds]
-        if code != "ja" and not any(block.kind is BlockKind.salutation for block in blocks):
-            # Below a line such as a docket number, an imported salutation is a paragraph.
-            opening = [block for block in blocks if block.kind is BlockKind.paragraph][:_MAX_OPENING]
-            dropped += [block for block in opening if is_salutation(to_plain_text(block.text))][:1]
+        if code != "ja" and (salutation := find_salutation(document.sections[code])):
+            head = map_head_blocks(document.sections[code])
+            dropped += [salutation, *(block for block, part in head.items() if part is Part.delivery)]
         sections[code] = _drop_blocks(document.sections[code], dropped)
     return replace(document, sections=sections)
 

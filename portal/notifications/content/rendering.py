@@ -267,14 +267,6 @@ def _format_names(names: Sequence[str | Mapping[str, str]], language: str) -> st
     )
 
 
-def _remove_duplicate_full_stops(text: str, params: Mapping[str, object]) -> str:
-    """Remove the sentence's full stop after a value that ends with its own, such as "Aoba Studio Inc."."""
-    for value in params.values():
-        if isinstance(value, str) and value.endswith(".") and value.strip("."):
-            text = text.replace(f"{value}.", value)
-    return text
-
-
 @lru_cache(maxsize=64)
 def _get_environment(style: DateStyle) -> jinja2.Environment:
     """Return the Jinja environment for one date style. Nothing is escaped; undefined values raise."""
@@ -291,12 +283,10 @@ def _get_environment(style: DateStyle) -> jinja2.Environment:
     language = style.language
 
     def translate(msgid: str, /, **params: object) -> str:
-        return _remove_duplicate_full_stops(msg(msgid, **params).render(language), params)
+        return msg(msgid, **params).render(language)
 
     def translate_plural(singular: str, plural: str, n: int, /, **params: object) -> str:
-        return _remove_duplicate_full_stops(
-            msg_plural(singular, plural, n, **params).render(language), params
-        )
+        return msg_plural(singular, plural, n, **params).render(language)
 
     environment.globals.update(_=translate, gettext=translate, ngettext=translate_plural, language=language)
     environment.filters.update(

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import chain
 
 from sqlalchemy.orm import Session
 
@@ -13,11 +12,12 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import StaleDataError, ValidationError
 from portal.core.permissions import Permission
 from portal.document import redline
-from portal.document.document import BlockKind, Document
+from portal.document.document import Document
 from portal.document.inline import to_plain_text
 from portal.drafting import corrections as draft_corrections
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
+from portal.drafting.imports.head_order import find_salutation
 from portal.signoffs.corrections import recipients
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.corrections.amendment_rules import RecipientChange
@@ -63,9 +63,8 @@ class LetterEdit:
     def outdated_greeting(self) -> str | None:
         """A salutation that still has a name which this edit removes from the recipient."""
         old, new = map(_find_names, self.recipient.quote() if self.recipient else ("", ""))
-        sections = chain.from_iterable(self.document.sections.values())
-        blocks = (block for section in sections for block in section.blocks)
-        greetings = (to_plain_text(block.text) for block in blocks if block.kind is BlockKind.salutation)
+        salutations = map(find_salutation, self.document.sections.values())
+        greetings = (to_plain_text(block.text) for block in salutations if block)
         return next((greeting for greeting in greetings if _find_names(greeting) & (old - new)), None)
 
 

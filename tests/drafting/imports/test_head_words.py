@@ -175,7 +175,8 @@ def test_japanese_title_above_the_address_is_printed_as_the_title():
 
 
 def test_copy_for_another_recipient_loses_a_salutation_below_a_docket():
-    document = import_plain(f"{ADDRESS}\n\nDocket No. 12\n\n{DEAR}\n\n{BODY}").to_document("Towpaths")
+    head = f"{ADDRESS}\n\nDocket No. 12\n\nBy email: desk@canal.example\n\n{DEAR}"
+    document = import_plain(f"{head}\n\n{BODY}").to_document("Towpaths")
     assert [b.text for b in _drop_recipient_blocks(document).iter_blocks("en")] == ["Docket No. 12", BODY]
 
 
