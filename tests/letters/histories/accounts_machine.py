@@ -112,6 +112,7 @@ class AccountsMachine(PeopleMachine):
                 if Role.viewer in seat.roles:
                     self.require(end_seat, self.staff, seat_id=seat.id)
                     company.remove_account(seat.email)
+                    company.colleagues.discard(seat.email)
             for token in company.invitations:
                 if self.toss() and self.can_accept(token, company.contact):
                     self.join(name, company.contact, token)
