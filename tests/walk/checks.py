@@ -43,7 +43,9 @@ def check_input(step: Step, records: Records, cast: Cast) -> Iterator[str]:
     for name, text in step.tab.typed.items():
         if text in step.result.form_content or text in step.result.recovered_input:
             continue
-        if "signoffs/provide_works.html" in step.result.templates and text in step.result.find_texts("//td|//th"):
+        if "signoffs/provide_works.html" in step.result.templates and text in step.result.find_texts(
+            "//td|//th"
+        ):
             continue  # The preview shows it, and keeps it in a temporary file.
         if name.startswith("printed_") and _prints_no_signer(step, records):
             continue
