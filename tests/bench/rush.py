@@ -7,7 +7,7 @@ from functools import partial
 from pathlib import Path
 from statistics import quantiles
 
-from portal.config import ROOT
+from portal.config.settings import ROOT
 from tests.bench import link_load
 from tests.bench.measurement import Attempts, Goal, Row
 from tests.bench.release import compile_sources
