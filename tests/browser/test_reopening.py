@@ -49,12 +49,11 @@ def test_late_answer_takes_few_steps(page: Page) -> None:
     page.locator("[name=naming][value=public]").check()
     page.locator("[name=typos][value=yes]").check()
     page.locator("button[name=confirm]").click()
-    page.get_by_role("link", name="View status").click()
     page.get_by_text("Close signing now").first.click()
     page.locator("form[action$='/close'] [type=submit]").first.click()
     expect(page.get_by_text("Waiting for an officer to countersign")).to_be_visible()
     expect(page.get_by_role("link", name="Record answer", include_hidden=True)).to_have_count(1)
-    assert (methods.count("GET"), methods.count("POST")) == (6, 3)
+    assert (methods.count("GET"), methods.count("POST")) == (5, 3)
 
     del methods[1:]
     page.get_by_role("link", name="Reopen signing").click()

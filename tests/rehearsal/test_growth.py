@@ -13,7 +13,7 @@ pytestmark = pytest.mark.integration
 
 def test_each_works_list_is_parsed_once(tmp_path, monkeypatch):
     parsed, read = [], spreadsheet.read_works_file
-    replace_function(monkeypatch, read, lambda data: parsed.append(data) or read(data))
+    replace_function(monkeypatch, read, lambda data, **options: parsed.append(data) or read(data, **options))
     monkeypatch.setattr(schema, "has_spare_core", lambda: False)
     with pytest.raises(Conflict, match="Quorum not met"):  # This skips the slow steps.
         rehearse(write_inputs(tmp_path), approve=0)

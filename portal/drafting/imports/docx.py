@@ -225,7 +225,7 @@ def _add_unprinted_subject(body: WordBody, mark: ParagraphMark) -> None:
         language = key.removeprefix(UNPRINTED_SUBJECT_NAME)
         if language == key or not LANGUAGE.fullmatch(language) or language in body.languages.values():
             continue
-        if any(re.match(f"{language.replace('-', '_')}_[a-z]", name) for name in mark.names):
+        if any(re.match(f"{re.escape(language.replace('-', '_'))}_[a-z]", name) for name in mark.names):
             start = len(body.entries) if body.languages else 0
             body.languages[start], body.image_count = language, 0
             body.entries.insert(start, Heading(" ".join(subject.split()), 0))
