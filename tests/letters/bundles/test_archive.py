@@ -21,6 +21,7 @@ from portal.letters import service as letters
 from portal.letters.bundles import archive as bundle_archive
 from portal.letters.bundles import tasks as bundle_tasks
 from portal.letters.issuance import service as issuance
+from portal.letters.issuance.passages import get_exhibit_target
 from portal.notifications import delivery, mailer
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.receipts.verification import verify_logged
@@ -229,6 +230,7 @@ def test_bundle_exhibits_ignore_changes_made_after_the_round_opened(database, ma
         letter_id=scenario.letter_id,
         house=installation,
         accept_empty_annex=True,
+        keep=[get_exhibit_target(exhibits[1].number)],
     )
     app.make_worker(installation).drain(scenario.staff.at)
 

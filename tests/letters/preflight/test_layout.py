@@ -58,7 +58,7 @@ def test_an_unprintable_work_stops_the_vote_unless_it_is_withheld(portal, monkey
     rows = [*(make_row(f"A longer title {number}") for number in range(40)), make_row(title)]
     monkeypatch.setattr(planned, "MAX_LOADED_WORKS", limit)
     monkeypatch.setattr(planned, "_samples", {})
-    monkeypatch.setattr(planned, "works", SimpleNamespace(load_submission_rows=lambda _session, _id: rows))
+    monkeypatch.setattr(planned, "load_submission_rows", lambda _session, _id: rows)
     with (
         pytest.raises(Conflict, match=r"U\+20000") if (consent, title) == ("public", "𠀀") else nullcontext()
     ):

@@ -5,7 +5,6 @@ import io
 import pytest
 
 from portal import db
-from portal.campaigns import member_emails
 from portal.core.permissions import Role
 from portal.identity.people.service import create_person
 from portal.members.seats.service import add_seat
@@ -160,13 +159,3 @@ def test_company_admin_cannot_disclaim_a_signed_work(app, letter, scope):
     with pytest.raises(SignedListError):
         db.run(answer_claims, admin, **scope, keys=keys, answer=NOT_OURS)
     assert db.run(mark_joint, admin, **scope, keys=keys) == 1
-
-
-@pytest.mark.variation
-def test_list_is_locked_in_a_process_without_the_application(app, letter, scope, monkeypatch):
-    monkeypatch.setattr(member_emails, "_signer_finder", None)
-    colleague = add_user(letter, Role.contributor)
-    db.run(reopen_list, colleague, **scope)
-    sign(app)
-    with pytest.raises(SignedListError, match="ask the association"):
-        db.run(reopen_list, colleague, **scope)

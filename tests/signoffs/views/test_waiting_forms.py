@@ -8,7 +8,7 @@ import pytest
 
 from portal.core.errors import Forbidden
 from portal.lib.storage.backend import StorageUnavailableError
-from portal.signoffs.requests import service as requests
+from portal.signoffs.requests import codes
 from portal.signoffs.views import waiting_forms
 from portal.web.installation import TEMP_FILES_KEY
 from portal.web.unsent_forms import read_entries
@@ -16,6 +16,7 @@ from tests.signoffs.views.browsing import open_link
 from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
 from tests.support.signoffs.signature_requests import request_signature
+from tests.support.stubs import replace_function
 
 site, round_id = voting_site.site, link_signer.round_id  # the fixtures
 TYPED = {"title": "Harbourmaster", "naming": "unnamed", "listing": "withheld", "corrections": None}
@@ -93,7 +94,7 @@ def test_long_answer_waits_in_one_file_that_is_deleted_once_used(site, round_id,
 @pytest.mark.integration
 def test_nothing_is_stored_without_a_code_or_above_the_limit(link, files, monkeypatch):
     link.press("Comment on the letter", works_titles="x" * 600_000)
-    monkeypatch.setattr(requests, "send_code", Mock(side_effect=Forbidden, __name__="send_code"))
+    replace_function(monkeypatch, codes.send_code, Mock(side_effect=Forbidden, __name__="send_code"))
     assert link.press("Approve and sign", **TYPED).status == 422
     assert list(files.digests()) == []
 
