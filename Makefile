@@ -11,12 +11,13 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' Makefile
 
 $(BIN)/python:
-	@command -v $(PYTHON) >/dev/null 2>&1 || { echo "$(PYTHON) was not found; Python 3.11 or newer is needed. Debian, Ubuntu: apt install python3 python3-venv; macOS: brew install python"; exit 1; }
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { echo "Python 3.11 or newer is needed; $(PYTHON) is older. Try: make PYTHON=python3.12"; exit 1; }
+	@command -v $(PYTHON) >/dev/null 2>&1 || { echo "$(PYTHON) was not found; Python 3.15 or newer is needed: see https://www.python.org/downloads/"; exit 1; }
+	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 15))' || { echo "Python 3.15 or newer is needed; $(PYTHON) is older. Try: make PYTHON=python3.15"; exit 1; }
 	@{ command -v uv >/dev/null 2>&1 && uv venv -q --no-python-downloads --python $(PYTHON) $(VENV); } || $(PYTHON) -m venv --clear $(VENV) || { rm -rf $(VENV); echo "Python's venv module is missing; on Debian and Ubuntu: apt install python3-venv"; exit 1; }
 
 # $(1): a hash-pinned requirements file. An environment created by uv has no pip.
 define install
+	@$(VENV)/bin/python -c 'import sys; sys.exit(sys.version_info < (3, 15))' || { echo "$(VENV) has a Python older than 3.15. Run make clean, and try again."; exit 1; }
 	@echo "Installing $(1) …"
 	@if command -v uv >/dev/null 2>&1; then uv pip install -q --compile-bytecode --python $(BIN)/python --require-hashes -r $(1); else \
 	  $(BIN)/python -m pip --version >/dev/null 2>&1 || $(BIN)/python -m ensurepip >/dev/null 2>&1 || { echo "Neither uv nor pip was found; on Debian and Ubuntu: apt install python3-venv, then: make clean"; exit 1; }; \
@@ -209,7 +210,7 @@ soak: test-setup $(VENV)/.bench ## all tests, with the exhaustive walks, fuzzing
 	@RENSHO_SOAK=$(if $(SHORT),short,yes) $(BIN)/python -m pytest --timeout=3600 $(ARGS)
 
 UPGRADE ?= --upgrade
-LOCK = uv pip compile -q $(UPGRADE) --universal --python-version 3.11 --generate-hashes --no-emit-index-url --custom-compile-command 'make lock'
+LOCK = uv pip compile -q $(UPGRADE) --universal --python-version 3.15 --generate-hashes --no-emit-index-url --custom-compile-command 'make lock'
 .PHONY: lock
 lock: ## pin the newest dependencies, or with UPGRADE= only the added ones (needs uv)
 	@$(LOCK) pyproject.toml --all-extras -o requirements.txt

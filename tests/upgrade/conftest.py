@@ -78,7 +78,7 @@ def baseline(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
         tmp_path_factory.mktemp("baseline"),
     )
     with tarfile.open(folder / "snapshot.tar.xz") as archive:
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Added in Python 3.11.4.
+        archive.extraction_filter = tarfile.data_filter
         archive.extractall(snapshot)
     return Baseline(folder, snapshot, json.loads((folder / "manifest.json").read_text("utf-8")))
 

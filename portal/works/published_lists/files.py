@@ -16,10 +16,7 @@ from typing import IO, Final
 from portal.core.i18n.messages import msg
 from portal.table_imports.spreadsheets.table import ReadError
 
-if sys.version_info >= (3, 14):
-    from compression import zstd
-else:
-    from backports import zstd
+from compression import zstd
 
 _MAX_FILES: Final = 10_000
 _MAX_BYTES: Final = 64 << 30

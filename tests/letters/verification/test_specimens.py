@@ -43,7 +43,7 @@ IMPORTED_WITHOUT_EFFECT = {
     "babel": "layouts read no locale data (tests/upgrade)",
     "cryptography": "checks the log's signature on a receipt",
     "cffi": "imported by cryptography",
-    "pytz": "imported by Babel",
+    "tzdata": "verification accepts the offset that the file prints",
     "pillow": "imported by ReportLab; images are embedded without decoding",
     "platformdirs": "locates the data folder",
     "rapidfuzz": "compares revisions for the redline, whose module receipts share",
