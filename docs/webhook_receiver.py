@@ -31,7 +31,7 @@ def receiver(secret: str, memory: str, handle: Callable[[dict], object], port: i
                 body = self.rfile.read(max(0, min(int(self.headers.get("content-length", 0)), MOST_BYTES)))
                 # Refuses what was altered, and what was signed more than five minutes ago.
                 event = Webhook(secret).verify(body, dict(self.headers))
-            except (WebhookVerificationError, ValueError):
+            except WebhookVerificationError, ValueError:
                 return 401
             # Within those minutes only the id tells a replay. If *handle* fails, the id is not kept.
             with closing(sqlite3.connect(memory)) as seen, seen:

@@ -109,5 +109,5 @@ def _format_error(data: bytes) -> str:
         problem = json.loads(data)
         field_errors = (f"  {error['where']}: {error['what']}" for error in problem.get("problems", ()))
         return "\n".join([problem.get("title") or problem["error"], *field_errors])
-    except (ValueError, AttributeError, KeyError):
+    except ValueError, AttributeError, KeyError:
         return ""

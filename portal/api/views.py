@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import timedelta
-from typing import TypeVar
 
 from flask import Blueprint, Response, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
@@ -39,10 +38,9 @@ from portal.web.responses import flash_and_redirect
 from portal.web.submissions.guard import set_result_page
 
 bp = Blueprint("api", __name__)
-T = TypeVar("T")
 
 
-def _submit_secret_form(form: Form, create: Callable[[], T]) -> T | None:
+def _submit_secret_form[T](form: Form, create: Callable[[], T]) -> T | None:
     """Return the result of *create*, or None unless the form was submitted and accepted.
 
     The caller renders the result instead of redirecting, because the secret is shown only once.

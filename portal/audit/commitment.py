@@ -79,5 +79,5 @@ def verify_opening(entry: bytes, opening: Mapping[str, Any]) -> bool:
         return len(salt) == SALT_BYTES and bool(
             fields["content"] == compute_entry_commitment(salt, opening["content"])
         )
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except ValueError, KeyError, TypeError, RecursionError:
         return False

@@ -126,7 +126,7 @@ def _entry_problems(row: LogEntry) -> Iterator[LazyMessage]:
     try:
         fields = json.loads(row.entry)
         is_entry = set(fields) in (_PUBLIC_FIELDS, _COMMITMENT_FIELDS) and canonical_json(fields) == row.entry
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         is_entry = False
     if not is_entry:
         yield msg("Entry %(position)s is not valid canonical JSON.", position=row.position)

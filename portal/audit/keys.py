@@ -223,5 +223,5 @@ def _has_signed(path: Path, origin: str) -> bool:
 def _read_first_line(path: Path) -> str | None:
     try:
         return path.read_text(encoding="utf-8").partition("\n")[0] or None
-    except (FileNotFoundError, UnicodeDecodeError):
+    except FileNotFoundError, UnicodeDecodeError:
         return None

@@ -16,7 +16,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
-from typing import Any, ClassVar, Final, TypeVar
+from typing import Any, ClassVar, Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -42,8 +42,6 @@ from portal.core.digest import canonical_json
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-
-T = TypeVar("T")
 
 MAX_ENTRY_BYTES: Final = 65_535
 """The maximum size of an entry in C2SP tlog-tiles."""
@@ -180,7 +178,7 @@ def _load_nodes(session: Session, keys: list[tuple[int, int]]) -> dict[tuple[int
     return nodes
 
 
-def _compute_from_nodes(session: Session, compute: Callable[[merkle.NodeReader], T]) -> T:
+def _compute_from_nodes[T](session: Session, compute: Callable[[merkle.NodeReader], T]) -> T:
     """Run *compute* on stored tree nodes, loading them in one query.
 
     The nodes it needs depend only on sizes and positions, so a dry run with dummy hashes identifies them.

@@ -89,7 +89,7 @@ class Verifier:
         """Return whether *signature* (64 bytes) is this key's signature over *text*."""
         try:
             Ed25519PublicKey.from_public_bytes(self.public_key).verify(signature, text.encode())
-        except (InvalidSignature, ValueError):
+        except InvalidSignature, ValueError:
             return False
         return True
 
@@ -316,6 +316,6 @@ def from_base64(text: str) -> bytes | None:
     """Decode canonical base64 (RFC 4648 §4). Return None for invalid or non-canonical input."""
     try:
         data = base64.b64decode(text, validate=True)
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         return None
     return data if to_base64(data) == text else None

@@ -189,7 +189,7 @@ def _print_table(lines: Sequence[Sequence[str]]) -> None:
 
     widths = [max(map(cell_len, column)) for column in zip(*lines, strict=True)]
     for row in lines:
-        click.echo("  ".join(map(set_cell_size, row, widths)).rstrip())
+        click.echo("  ".join(map(set_cell_size, row, widths, strict=False)).rstrip())
 
 
 if __name__ == "__main__":

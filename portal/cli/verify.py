@@ -159,7 +159,7 @@ def _parse_json_object(data: bytes) -> dict[str, Any]:
     """Parse a JSON object. Anything else gives an empty one, which the verification steps then report."""
     try:
         value = json.loads(data)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return {}
     return value if isinstance(value, dict) else {}
 

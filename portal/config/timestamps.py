@@ -97,7 +97,7 @@ def _read_account(env: Mapping[str, str], url: str) -> TsaAccount | None:
             raise InvalidSettingError("RENSHO_TSA_CERTIFICATE requires an authority with an https:// URL.")
         try:
             account.create_tls_context()
-        except (OSError, ValueError):
+        except OSError, ValueError:
             raise InvalidSettingError(
                 "RENSHO_TSA_CERTIFICATE must be a PEM file with a certificate and its private key. "
                 "If the key is encrypted, check RENSHO_TSA_CERTIFICATE_PASSPHRASE."

@@ -3,13 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Generic, ParamSpec, TypeVar
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
-class Callback(Generic[P, T]):
+class Callback[**P, T]:
     """A function that is installed once per process.
 
     Calling it before then raises `RuntimeError`, so that no rule is skipped unnoticed.

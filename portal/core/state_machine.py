@@ -4,15 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from enum import StrEnum
-from typing import TypeVar
 
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import LazyMessage, msg
 
-S = TypeVar("S", bound=StrEnum)
 
-
-def transition(table: Mapping[S, frozenset[S]], old: S, new: S, what: LazyMessage) -> S:
+def transition[S: StrEnum](table: Mapping[S, frozenset[S]], old: S, new: S, what: LazyMessage) -> S:
     """Return *new* if *table* allows the transition from *old*, otherwise raise `Conflict`.
 
     *what* names the object in the error message. State names are internal, so they appear only in the

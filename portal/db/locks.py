@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, TypeVar
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -12,10 +12,8 @@ from portal.db.columns import Base
 from portal.db.sessions import is_sqlite
 from portal.db.statements import execute_compiled, first_or_none, primary_key_params, select_by_primary_key
 
-M = TypeVar("M", bound=Base)
 
-
-def lock_row(session: Session, model: type[M], key: Any) -> M:
+def lock_row[M: Base](session: Session, model: type[M], key: Any) -> M:
     """Lock the row with primary key *key* until the transaction ends, and return it freshly loaded.
 
     Raises `NotFound` if there is no such row.
@@ -28,7 +26,7 @@ def lock_row(session: Session, model: type[M], key: Any) -> M:
     return row
 
 
-def lock_row_readonly(session: Session, model: type[M], *key: Any) -> M | None:
+def lock_row_readonly[M: Base](session: Session, model: type[M], *key: Any) -> M | None:
     """Lock a row like `lock_row`, but return a read-only copy, or None if it does not exist.
 
     Other transactions can still insert foreign keys that refer to the row.
@@ -44,7 +42,7 @@ def _select_for_no_key_update(table: sa.FromClause) -> sa.Executable:
     return select_by_primary_key(table).with_for_update(key_share=True)  # FOR NO KEY UPDATE
 
 
-def lock_row_shared(session: Session, model: type[M], key: str) -> M:
+def lock_row_shared[M: Base](session: Session, model: type[M], key: str) -> M:
     """Take a shared lock on a row until the transaction ends, and return a read-only copy.
 
     Other shared locks are allowed, but `lock_row` waits. Do not call `lock_row` on the same row afterwards:

@@ -6,13 +6,10 @@ import inspect
 from collections.abc import Callable, Hashable, Iterable
 from datetime import UTC, datetime
 from functools import wraps
-from typing import Any, Concatenate, Final, ParamSpec, TypeVar, cast
+from typing import Any, Concatenate, Final, cast
 
 from sqlalchemy import Connection
 from sqlalchemy.orm import Session
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 class ReadOnlySession(Session):
@@ -47,7 +44,7 @@ class ReadOnlySession(Session):
                     self.commit()
 
 
-def cached_query(query: Callable[Concatenate[Session, P], T]) -> Callable[Concatenate[Session, P], T]:
+def cached_query[**P, T](query: Callable[Concatenate[Session, P], T]) -> Callable[Concatenate[Session, P], T]:
     """Cache the results of *query* in a `ReadOnlySession`, keyed by its (hashable) arguments.
 
     The cache lasts as long as the session, which is one request at most. Callers share the result, so they
@@ -66,7 +63,7 @@ def cached_query(query: Callable[Concatenate[Session, P], T]) -> Callable[Concat
     return run_cached
 
 
-def prime_query(session: Session, query: Callable[..., T], *args: Hashable, result: T) -> None:
+def prime_query[T](session: Session, query: Callable[..., T], *args: Hashable, result: T) -> None:
     """Cache a *result*, known from another query, for the `cached_query` *query* with positional *args*."""
     if isinstance(session, ReadOnlySession):
         session.answers.setdefault((inspect.unwrap(query), args), result)

@@ -8,7 +8,7 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from functools import cache
 from itertools import islice
-from typing import Any, Concatenate, Final, ParamSpec, TypeVar, overload
+from typing import Any, Concatenate, Final, overload
 
 import sqlalchemy as sa
 from sqlalchemy import exc, types
@@ -20,10 +20,6 @@ from sqlalchemy.sql.functions import FunctionElement
 
 from portal.db.columns import Base
 from portal.db.sessions import ReadOnlySession, cached_query, get_peers, is_sqlite, prime_query
-
-P = ParamSpec("P")
-T = TypeVar("T")
-M = TypeVar("M", bound=Base)
 
 _ERROR_CLASSES: Final = (
     exc.DataError,
@@ -64,9 +60,13 @@ def _flush_and_get_connection(session: Session) -> sa.Connection:
 
 
 @overload
-def prepared_query(build: Callable[P, sa.Select[M]]) -> Callable[Concatenate[Session, P], Sequence[M]]: ...
+def prepared_query[**P, M: Base](
+    build: Callable[P, sa.Select[M]],
+) -> Callable[Concatenate[Session, P], Sequence[M]]: ...
 @overload
-def prepared_query(build: Callable[P, sa.Executable]) -> Callable[Concatenate[Session, P], Sequence[Any]]: ...
+def prepared_query[**P](
+    build: Callable[P, sa.Executable],
+) -> Callable[Concatenate[Session, P], Sequence[Any]]: ...
 def prepared_query(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
     """Turn the statement builder *build* into a fast query function, for pages and sign-offs.
 
@@ -92,7 +92,9 @@ def prepared_query(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
     return execute
 
 
-def prepared_objects(build: Callable[P, sa.Select[M]]) -> Callable[Concatenate[Session, P], Sequence[M]]:
+def prepared_objects[**P, M: Base](
+    build: Callable[P, sa.Select[M]],
+) -> Callable[Concatenate[Session, P], Sequence[M]]:
     """Like `prepared_query`, but return ORM objects, which can be changed, and cache no results."""
     names = tuple(f"arg_{name}" for name in inspect.signature(build).parameters)
     placeholders: tuple[Hashable, ...] = tuple(map(sa.bindparam, names))
@@ -143,12 +145,12 @@ def batched_query(
     return decorate
 
 
-def get_row(session: Session, model: type[M], *key: Any) -> M | None:
+def get_row[M: Base](session: Session, model: type[M], *key: Any) -> M | None:
     """Return the row of *model* with this primary key as an immutable tuple, or None."""
     return first_or_none(_fetch_by_key(session, model.__table__, key))
 
 
-def prime_rows(session: Session, model: type[M], rows: Iterable[Any]) -> None:
+def prime_rows[M: Base](session: Session, model: type[M], rows: Iterable[Any]) -> None:
     """Let `get_row` return these *rows*, which have all columns of *model*, without another query."""
     table = model.__table__
     for row in rows:
@@ -157,7 +159,7 @@ def prime_rows(session: Session, model: type[M], rows: Iterable[Any]) -> None:
         prime_query(session, _fetch_by_key, table, key, result=result_rows)
 
 
-def get_rows(session: Session, model: type[M], keys: Sequence[tuple[Any, ...]]) -> Sequence[M]:
+def get_rows[M: Base](session: Session, model: type[M], keys: Sequence[tuple[Any, ...]]) -> Sequence[M]:
     """Return the existing rows of *model* for a few dozen primary keys at most, in any order."""
     params = {f"key_{n}_{index}": part for n, key in enumerate(keys) for index, part in enumerate(key)}
     return execute_compiled(session, _select_by_keys, (model.__table__, len(keys)), params) if keys else ()
@@ -200,7 +202,7 @@ def _select_related(column: Any, where: sa.ColumnElement[bool] | None) -> sa.Exe
     return query if where is None else query.where(where)
 
 
-def first_or_none(rows: Sequence[T]) -> T | None:
+def first_or_none[T](rows: Sequence[T]) -> T | None:
     """Return the first of *rows*, or None if it is empty."""
     return rows[0] if rows else None
 

@@ -8,7 +8,7 @@ from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Any, Concatenate, ParamSpec, TypeVar
+from typing import Any, Concatenate
 
 from sqlalchemy.exc import DBAPIError, IntegrityError, InterfaceError, OperationalError
 from sqlalchemy.orm import Session
@@ -26,9 +26,6 @@ from portal.db.engines import Database, get_database
 from portal.db.sessions import ACTION_TIME_KEY, ReadOnlySession
 
 _log = logging.getLogger(__name__)
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 _HOOKS = "before_commit"
@@ -153,7 +150,7 @@ def has_committed(request_id: str) -> bool:
     return _committed.get() == request_id
 
 
-def run(
+def run[**P, T](
     use_case: Callable[Concatenate[Session, Actor, P], T], act: Actor, /, *args: P.args, **kw: P.kwargs
 ) -> T:
     """Run *use_case* in one write transaction, retrying once if it loses a race.
@@ -188,7 +185,7 @@ def guard_use_cases(guard: Callable[[Session, Actor], None] | None) -> Iterator[
         _guard.reset(token)
 
 
-def _run_once(
+def _run_once[**P, T](
     use_case: Callable[Concatenate[Session, Actor, P], T], act: Actor, /, *args: P.args, **kw: P.kwargs
 ) -> T:
     with transaction() as session:
@@ -198,7 +195,7 @@ def _run_once(
         return use_case(session, act, *args, **kw)
 
 
-def _run_with_retry(
+def _run_with_retry[**P, T](
     use_case: Callable[Concatenate[Session, Actor, P], T], act: Actor, /, *args: P.args, **kw: P.kwargs
 ) -> T:
     try:
@@ -268,7 +265,7 @@ def refresh_snapshot() -> None:
         shared.end()
 
 
-def read(
+def read[**P, T](
     query: Callable[Concatenate[Session, Actor, P], T], act: Actor, /, *args: P.args, **kw: P.kwargs
 ) -> T:
     """Run *query* in a read-only transaction: its own, or that of `shared_read_transaction`."""
@@ -276,7 +273,7 @@ def read(
         return query(session, act, *args, **kw)
 
 
-def fetch(query: Callable[Concatenate[Session, P], T], /, *args: P.args, **kw: P.kwargs) -> T:
+def fetch[**P, T](query: Callable[Concatenate[Session, P], T], /, *args: P.args, **kw: P.kwargs) -> T:
     """Run a *query* that takes no actor, like `read`. The caller is responsible for checking permissions.
 
     `get_action_time` returns the current time in such a query.

@@ -49,5 +49,5 @@ def normalize_database_url(url: str) -> str:
 def _get_backend_name(url: str) -> str | None:
     try:
         return sa.make_url(url).get_backend_name()
-    except (ArgumentError, ValueError):  # The error's text may contain the password.
+    except ArgumentError, ValueError:  # The error's text may contain the password.
         return None

@@ -10,7 +10,7 @@ from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, S
 from dataclasses import replace
 from functools import lru_cache
 from itertools import count, pairwise
-from typing import Final, TypeVar
+from typing import Final
 
 from rapidfuzz.distance import Indel
 
@@ -39,7 +39,6 @@ _MAX_DRIFT: Final = 2
 """Blocks within this distance of the expected position are candidates too."""
 
 _Blocks = dict[PassageLocation, Block]
-_Item = TypeVar("_Item", bound=Hashable)
 
 
 def match_blocks(old: Sequence[Section], new: Sequence[Section]) -> dict[PassageLocation, PassageLocation]:
@@ -296,7 +295,9 @@ def restore_section_ids(source: str, earlier: str) -> str:
     return "\n".join(lines)
 
 
-def find_unmoved(old: Sequence[_Item], new: Sequence[_Item], weights: Sequence[int]) -> set[_Item]:
+def find_unmoved[Item: Hashable](
+    old: Sequence[Item], new: Sequence[Item], weights: Sequence[int]
+) -> set[Item]:
     """Return the items of *new* that count as unmoved.
 
     They are the heaviest subsequence common to *old* and *new*. *weights* is parallel to *new*.
@@ -318,7 +319,7 @@ def find_unmoved(old: Sequence[_Item], new: Sequence[_Item], weights: Sequence[i
             while position < len(tree):
                 tree[position] = max(tree[position], (prefix_weight + weight, index))
                 position += position & -position
-    unmoved: set[_Item] = set()
+    unmoved: set[Item] = set()
     current = find_heaviest(len(old))[1]
     while current >= 0:
         unmoved.add(new[current])

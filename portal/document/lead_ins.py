@@ -8,15 +8,13 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator
-from typing import Final, TypeVar
+from typing import Final
 
 from portal.document.blocks import LIST_KINDS, Entry, Heading
 from portal.document.document import MAX_LIST_LEVEL, Block, BlockKind
 from portal.document.inline import to_plain_text
 from portal.document.lists import parse_marker
 from portal.document.sentences import split_sentences
-
-_Value = TypeVar("_Value")
 
 _ANNOUNCES_LIST: Final = re.compile(
     r"(?i:\b(?:the following|as follows|below)\b)|以下[のをにはが、]|次[のにを]|下記|左記|各号"
@@ -26,9 +24,9 @@ _BRIDGES: Final = frozenset({"記", "敬具", "敬白", "謹白", "草々"})
 """What a Japanese letter puts between a list and the sentence that announces it."""
 
 
-def group_lists(entries: Iterable[tuple[_Value, Entry | None]]) -> list[list[_Value]]:
+def group_lists[Value](entries: Iterable[tuple[Value, Entry | None]]) -> list[list[Value]]:
     """Group the values of a list's items with that of the entry above it. Any other value is alone."""
-    groups: list[list[_Value]] = []
+    groups: list[list[Value]] = []
     is_attachable: list[bool] = []
     for value, entry in entries:
         is_item = _get_level(entry) is not None

@@ -10,14 +10,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from difflib import SequenceMatcher
 from itertools import accumulate, pairwise
-from typing import TypeVar
 
 from rapidfuzz.distance import Levenshtein
 
 from portal.document.alignment import MIN_SIMILARITY
 from portal.document.sentences import split_sentences
-
-_Unit = TypeVar("_Unit")
 
 
 class Syntax(str):
@@ -84,9 +81,9 @@ def find_disputed_sentences(*versions: Iterable[str]) -> set[str]:
     return disputed
 
 
-def find_miscounted(
-    base: Counter[_Unit], theirs: Counter[_Unit], yours: Counter[_Unit], merged: Counter[_Unit]
-) -> set[_Unit]:
+def find_miscounted[Unit](
+    base: Counter[Unit], theirs: Counter[Unit], yours: Counter[Unit], merged: Counter[Unit]
+) -> set[Unit]:
     """Return the units that *merged* has more or less often than the edits of both sides call for."""
     return {
         unit
@@ -141,7 +138,10 @@ def find_edits(
 def _split_edit(old: Sequence[str], edit: _Edit, min_similarity: float) -> list[_Edit]:
     """Split *edit* into rewordings of single units, around at most one deletion or insertion, if possible."""
     removed, added, score = old[edit.start : edit.end], edit.new, Levenshtein.normalized_similarity
-    first, last = list(map(score, removed, added)), list(map(score, removed[::-1], added[::-1]))
+    first, last = (
+        list(map(score, removed, added, strict=False)),
+        list(map(score, removed[::-1], added[::-1], strict=False)),
+    )
     before = max(range(len(first) + 1), key=lambda n: sum(first[:n] + last[: len(last) - n]))
     scores, gap = first[:before] + last[: len(last) - before], len(added) - len(removed)
     # Units that were split or joined are more alike as a whole than in pairs.

@@ -66,6 +66,6 @@ def can_see_objects(session: Session, act: Actor, *, parts: UrlArguments) -> boo
             if name not in _LOOKUPS:
                 return False
             _LOOKUPS[name](session, act, parts)
-    except (NotFound, Forbidden):
+    except NotFound, Forbidden:
         return False
     return True

@@ -243,7 +243,7 @@ def load_session(session: Session, token: str, at: datetime, *, touch: bool = Tr
     if touch and at - row.last_seen_at >= _TOUCH_INTERVAL:
         try:
             db.run(_touch, system_actor(at), session_id=row.id)
-        except (DBAPIError, DatabaseBusyError):
+        except DBAPIError, DatabaseBusyError:
             logging.getLogger(__name__).exception("Could not update the session's last activity time.")
     return _session_view(row, person=row)
 

@@ -162,7 +162,7 @@ class Worker:
             try:
                 busy = self.run_once()
                 failures = 0
-            except (SQLAlchemyError, PortalError, OSError):
+            except SQLAlchemyError, PortalError, OSError:
                 failures += 1
                 log.exception("Worker loop failed; retrying.")
                 stop.wait(min(failures, 5))  # Keep it short: letters and receipts are waiting.
@@ -224,7 +224,7 @@ class Worker:
             while not finished.wait(queue.LEASE.total_seconds() / 3):
                 try:
                     db.run(queue.extend_lease, system_actor(now()), taken=job, owner=self.owner)
-                except (SQLAlchemyError, PortalError):
+                except SQLAlchemyError, PortalError:
                     log.exception("Could not record the heartbeat of job %s (%s).", job.id, job.kind)
 
         thread = threading.Thread(target=beat, name=f"heartbeat {job.kind}", daemon=True)

@@ -181,7 +181,7 @@ def parse_retry_after(value: str, now: datetime | None = None) -> timedelta | No
             return timedelta(seconds=min(float(value), MAX_RETRY_AFTER.total_seconds()))
         date = parsedate_to_datetime(value)
         delay = date.replace(tzinfo=date.tzinfo or UTC) - (now or datetime.now(UTC))
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
     return max(timedelta(0), min(delay, MAX_RETRY_AFTER))
 

@@ -44,5 +44,5 @@ def set_resource_limits(seconds: int, megabytes: int) -> None:
     ):
         try:
             resource.setrlimit(kind, (limit, limit))
-        except (ValueError, OSError):  # macOS rejects RLIMIT_AS.
+        except ValueError, OSError:  # macOS rejects RLIMIT_AS.
             continue

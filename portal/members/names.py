@@ -11,7 +11,7 @@ import unicodedata
 from collections.abc import Iterable, Mapping
 from enum import StrEnum
 from functools import lru_cache
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.kana import is_kana, iter_kana_sort_keys, to_katakana
@@ -39,8 +39,6 @@ class Nameable(Protocol):
     @property
     def kind(self) -> str: ...
 
-
-M = TypeVar("M", bound=Nameable)
 
 # --- Readings ---
 
@@ -105,7 +103,7 @@ def get_letter_names(signatory: Mapping[str, Any], language: str) -> list[tuple[
 # --- Sorting ---
 
 
-def sort_members(members: Iterable[M], rule: OrderRule | str) -> tuple[M, ...]:
+def sort_members[M: Nameable](members: Iterable[M], rule: OrderRule | str) -> tuple[M, ...]:
     """Return *members* sorted by *rule*. The sort is stable.
 
     Categories are in alphabetical order, and members without one come last. Raises `ValueError` for an

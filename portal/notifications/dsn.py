@@ -209,7 +209,7 @@ def _get_date(report: Message) -> datetime | None:
     try:
         date = parsedate_to_datetime(_get_field(report, "Date"))
         return date.astimezone(UTC) if date.tzinfo else date.replace(tzinfo=UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
 
 

@@ -12,7 +12,6 @@ from datetime import UTC, datetime, timedelta
 from email.message import EmailMessage
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from sqlalchemy.orm import configure_mappers
 
@@ -58,7 +57,6 @@ from portal.tasks.service import list_own_tasks
 from portal.works.published_lists import service as published_lists
 
 MakeWorker = Callable[[Installation], Worker]
-T = TypeVar("T")
 
 
 @dataclass
@@ -236,7 +234,7 @@ def _use_temporary_installation(settings: Settings) -> Iterator[None]:
         mailer.configure_mailer(previous[1])
 
 
-def _get_or_none(getter: Callable[[], T]) -> T | None:
+def _get_or_none[T](getter: Callable[[], T]) -> T | None:
     try:
         return getter()
     except RuntimeError:

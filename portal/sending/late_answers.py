@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import TypeVar
 
 from sqlalchemy.orm import Session
 
@@ -29,8 +28,6 @@ from portal.signoffs.rounds.opening import add_to_roll
 from portal.signoffs.rounds.queries import get_roll, get_roll_line, list_letter_rounds
 from portal.works.fields.work import WorkRow
 
-_T = TypeVar("_T")
-
 
 def preview_late_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
     """Return an issued letter's round with the consent wording that a late signer agrees to. Read-only."""
@@ -46,9 +43,9 @@ def preview_late_round(session: Session, act: Actor, *, round_id: str) -> RoundV
     return replace(issued, frame=frame, consent_texts=texts, consent_digest=digest_consent_texts(texts))
 
 
-def record_late_answer(
-    session: Session, act: Actor, record: Recorder[_T], rows: Sequence[WorkRow], entry: OfflineEntry
-) -> _T:
+def record_late_answer[T](
+    session: Session, act: Actor, record: Recorder[T], rows: Sequence[WorkRow], entry: OfflineEntry
+) -> T:
     """Call `record_with_works` in the letter's supplement, opening that and adding the company if needed.
 
     In *entry*, ``round_id`` is the issued letter's, and ``shown`` has the digests of `preview_late_round`.

@@ -95,7 +95,7 @@ class TaskProgress:
                 done=done,
                 total=total,
             )
-        except (SQLAlchemyError, Conflict, DatabaseBusyError):
+        except SQLAlchemyError, Conflict, DatabaseBusyError:
             log.warning("Could not save the task's progress.", exc_info=True)  # Retry on the next call.
             still_owned = True
         self._saved_at = time.monotonic()

@@ -54,6 +54,6 @@ def _get_token_state(token: str) -> str:
     """
     try:
         return get_hooks().get_token_state(token)
-    except (SQLAlchemyError, PortalError):
+    except SQLAlchemyError, PortalError:
         log.exception("Could not check the session token; the cookie was not written.")
         return "unknown"

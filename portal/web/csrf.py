@@ -8,7 +8,6 @@ one: a stale token never acts with a session's authority, except to set a displa
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar
 from urllib.parse import urlsplit
 
 from flask import current_app, g, request
@@ -17,16 +16,14 @@ from flask_wtf.csrf import CSRFError, CSRFProtect
 from portal.web import code_sessions
 from portal.web.access import PUBLIC, get_endpoint_access
 
-_View = TypeVar("_View", bound=Callable[..., object])
 
-
-def needs_emailed_code(view: _View) -> _View:
+def needs_emailed_code[View: Callable[..., object]](view: View) -> View:
     """Declare that a public view does nothing for an anonymous user but email or check a code or link."""
     view.needs_emailed_code = True  # type: ignore[attr-defined]  # read by _leads_to_code
     return view
 
 
-def sets_preference(view: _View) -> _View:
+def sets_preference[View: Callable[..., object]](view: View) -> View:
     """Declare that a view only sets a display preference, so that checking the origin protects it enough."""
     view.sets_preference = True  # type: ignore[attr-defined]  # read by FormProtection
     return view

@@ -133,7 +133,7 @@ def _read_editor_text(document: str | None) -> str:
 
     try:
         return str(json.loads(document, object_hook=flatten)).strip() if document else ""
-    except (ValueError, TypeError, RecursionError):
+    except ValueError, TypeError, RecursionError:
         return ""
 
 
@@ -168,7 +168,7 @@ def capture_form(*, with_files: bool = False) -> SavedForm | None:
             if is_preserved(request.endpoint, name) and (is_own_form or name != "resumes")
         )
         has_files = any(file.filename for file in request.files.values())
-    except (HTTPException, UnicodeError):
+    except HTTPException, UnicodeError:
         return None
     if with_files:
         tokens = [file.token for file in keep_all_files()]
@@ -186,7 +186,7 @@ def load_saved_form(text: str | None) -> SavedForm | None:
         return None
     try:
         path, fields, has_files = _get_serializer().loads(text, max_age=_MAX_AGE_HOURS * 3600)
-    except (BadData, ValueError):
+    except BadData, ValueError:
         return None
     return SavedForm(path, tuple((name, value) for name, value in fields), has_files)
 

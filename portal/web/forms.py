@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import cache, cached_property
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from flask import g, request, url_for
 from flask_babel import lazy_gettext as _l
@@ -42,8 +42,6 @@ from portal.web.form_errors import collect_form_errors, to_form_errors
 from portal.web.hooks import get_hooks
 from portal.web.kept_files import ChosenFile, keep_files, list_uploads
 from portal.web.parameters import get_upload_name
-
-_Result = TypeVar("_Result")
 
 SEAT_FIELD = "acting_seat"
 """The hidden field in every form that records the seat under which its page was opened."""
@@ -196,7 +194,7 @@ class FormRedisplay:
     problems: tuple[errors.FieldError, ...] = ()
 
 
-def submit_form(form: Form, do: Callable[[], _Result]) -> _Result | FormRedisplay:
+def submit_form[Result](form: Form, do: Callable[[], Result]) -> Result | FormRedisplay:
     """Return the result of *do* if the form was submitted and accepted, or else a `FormRedisplay`.
 
     Unlike `Form.status_code`, its status is that of the error, such as 409 for a conflict.

@@ -230,7 +230,7 @@ def _parse_state(text: str, schema: TableSchema) -> tuple[ImportChoices, ImportC
     """Return the user's choices and the values that the preview showed. A malformed state is ignored."""
     try:
         choices, previewed = map(choices_from_json, json.loads(text))
-    except (ValueError, TypeError, RecursionError):
+    except ValueError, TypeError, RecursionError:
         return ImportChoices(), ImportChoices(ReadOptions(), -1)
     if not set((choices.columns or {}).values()) <= {None, *(entry.key for entry in schema.fields)}:
         choices = replace(choices, columns=None)

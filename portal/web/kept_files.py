@@ -14,7 +14,7 @@ import secrets
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Final, TypeVar
+from typing import Final
 
 from flask import current_app, g, request
 from flask_login import current_user
@@ -30,8 +30,6 @@ from portal.web.parameters import get_upload_name
 
 KEPT_FIELD: Final = "kept_files"
 
-View = TypeVar("View", bound=Callable[..., object])
-
 
 @dataclass(frozen=True)
 class ChosenFile:
@@ -41,7 +39,7 @@ class ChosenFile:
     token: str | None
 
 
-def keeps_no_files(view: View) -> View:
+def keeps_no_files[View: Callable[..., object]](view: View) -> View:
     """Declare that a view's uploads are secret, and must not wait in the file store."""
     view.keeps_no_files = True  # type: ignore[attr-defined]  # read by _may_keep
     return view

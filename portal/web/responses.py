@@ -135,7 +135,7 @@ def _build_error_response(
         return Response(str(message), status, mimetype="text/plain")
     try:
         return _render_error(status, code, message, problems)
-    except (DatabaseBusyError, SQLAlchemyError):  # The page header queries the signed-in user.
+    except DatabaseBusyError, SQLAlchemyError:  # The page header queries the signed-in user.
         return render_fallback_page(_get_error_heading(status, code), message), status
 
 

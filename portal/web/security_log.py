@@ -37,7 +37,7 @@ def _should_log(status: int) -> bool:
 def _is_authenticated() -> bool:
     try:
         return bool(current_user.is_authenticated)
-    except (DatabaseBusyError, SQLAlchemyError):  # Do not replace the original error.
+    except DatabaseBusyError, SQLAlchemyError:  # Do not replace the original error.
         return False
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from json.encoder import encode_basestring
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -32,8 +32,6 @@ from portal.works.models import (
     SubmittedText,
     SubmittedWork,
 )
-
-Value = TypeVar("Value", bound=Hashable)
 
 TEXT_FIELDS: Final = ("title", "title_ja", "title_en", "romanised", "reading", "published", "url", "code")
 """Fields that are stored unchanged, each in its own column."""
@@ -100,7 +98,7 @@ def _serialize_details(works: WorkColumns) -> Sequence[str]:
     )
 
 
-def _map_distinct(values: Sequence[Value], convert: Callable[[Value], Any]) -> list[Any]:
+def _map_distinct[Value: Hashable](values: Sequence[Value], convert: Callable[[Value], Any]) -> list[Any]:
     """Apply *convert* to each value, calling it once per distinct value."""
     results = {value: convert(value) for value in set(values)}
     return [results[value] for value in values]

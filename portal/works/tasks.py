@@ -99,7 +99,7 @@ def make_read_upload_handler(files: TempFileStore) -> TaskHandler:
         try:
             options = spreadsheet.import_options_from_json(payload["wanted"], saved_columns)
             result, comparison = _read_and_stage(act, scope, data, options, upload_id, progress)
-        except (PortalError, TaskStopped):
+        except PortalError, TaskStopped:
             db.run(uploads.delete_staged_rows, act, upload_id=upload_id)
             raise
 

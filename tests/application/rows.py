@@ -55,7 +55,7 @@ def _select_by(table: sa.Table, *names: str) -> sa.Executable:
     return table.select().where(*(table.c[name] == sa.bindparam(name) for name in names))
 
 
-def _placeholder_value(column: "sa.Column[Any]") -> Any:
+def _placeholder_value(column: sa.Column[Any]) -> Any:
     kind = column.type
     if isinstance(kind, Json):
         return {}

@@ -79,7 +79,7 @@ class WalkResult:
     pages: set[tuple[str, str]] = field(default_factory=set)
     dialogs: set[str] = field(default_factory=set)
     axe_checked: set[tuple[str, str]] = field(default_factory=set)
-    keyboard_checked: "CheckedStructures" = field(default_factory=dict)
+    keyboard_checked: CheckedStructures = field(default_factory=dict)
     fetched: int = 0
     views: SimilarUrlFilter = field(default_factory=SimilarUrlFilter)
     """Sort orders and filters already requested. Outside the soak, only one visitor requests each."""

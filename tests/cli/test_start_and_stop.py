@@ -129,7 +129,7 @@ def is_responding(url: str) -> bool:
     try:
         with urlopen(f"{url}/healthz", timeout=2):
             return True
-    except (URLError, OSError):
+    except URLError, OSError:
         return False
 
 

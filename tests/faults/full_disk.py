@@ -44,7 +44,7 @@ def can_mount_disk() -> bool:
     try:
         with small_disk():
             return True
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return False
 
 

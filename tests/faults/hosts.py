@@ -60,7 +60,7 @@ def can_create_namespaces() -> bool:
         ip("netns", "add", namespace)
         ip("-n", namespace, "link", "set", "lo", "up")
         ip("netns", "del", namespace)
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return False
     return True
 

@@ -131,7 +131,7 @@ class FuzzContext:
         """Return the endpoint and URL parameters for *method* and *target*, or None if no route matches."""
         try:
             matched = self.adapter.match(urlsplit(target).path, method=method)
-        except (HTTPException, ValueError):
+        except HTTPException, ValueError:
             return None
         return matched[0], matched[1]
 

@@ -23,7 +23,7 @@ class Counts:
     submissions: int = 0
     prompts: int = 0
 
-    def is_within(self, goal: "Counts") -> bool:
+    def is_within(self, goal: Counts) -> bool:
         return all(getattr(self, name) <= limit for name, limit in vars(goal).items())
 
     def __str__(self) -> str:

@@ -7,7 +7,6 @@ import shutil
 import tempfile
 from collections.abc import Callable, Hashable
 from pathlib import Path
-from typing import TypeVar
 
 import sqlalchemy as sa
 from alembic.runtime.migration import MigrationContext
@@ -16,8 +15,6 @@ from alembic.script import ScriptDirectory
 from portal import db
 from portal.core.ids import new_id
 from portal.db.migrations import _build_alembic_config
-
-FillResult = TypeVar("FillResult")
 
 _SNAPSHOTS: dict[tuple[Hashable, bool], tuple[str, object]] = {}
 _FOLDER = tempfile.TemporaryDirectory(prefix="rensho-filled-")
@@ -31,7 +28,7 @@ def mark_as_migrated(database: db.Database) -> None:
         )
 
 
-def fill_or_restore(key: Hashable, fill: Callable[[], FillResult]) -> FillResult:
+def fill_or_restore[FillResult](key: Hashable, fill: Callable[[], FillResult]) -> FillResult:
     """Run *fill* on the current database and return its result. Later calls restore a snapshot.
 
     *key* identifies what *fill* depends on. A database that is not empty is always filled directly.

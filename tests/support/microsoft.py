@@ -145,7 +145,7 @@ class MicrosoftMock:
     _stopped: threading.Event = field(default_factory=threading.Event)
 
     @contextmanager
-    def running(self) -> Iterator["MicrosoftMock"]:
+    def running(self) -> Iterator[MicrosoftMock]:
         server = make_server("127.0.0.1", 0, self._serve, threaded=True, request_handler=_QuietHandler)
         self.url = f"http://127.0.0.1:{server.server_port}"
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
@@ -443,7 +443,7 @@ def _read_attachment(item: dict[str, Any]) -> Attachment:
     try:
         content = base64.b64decode(item["contentBytes"], validate=True)
         return Attachment(item["name"], item.get("contentType", "application/octet-stream"), content)
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         raise _graph_error(400, "RequestBodyRead", "An attachment needs a name and Base64 content.") from None
 
 

@@ -4,7 +4,7 @@ import copy
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, fields
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from flask import Flask
 
@@ -14,8 +14,6 @@ from portal.notifications import mailer
 from portal.web.installation import INSTALLATION_KEY
 from tests.signoffs.scenario import SignoffScenario
 from tests.support.db_snapshots import restore_snapshot, save_snapshot
-
-_Result = TypeVar("_Result")
 
 
 @dataclass(frozen=True)
@@ -29,9 +27,9 @@ class _Snapshot:
 _SNAPSHOTS: dict[Hashable, _Snapshot] = {}
 
 
-def run_or_restore(
-    steps: Callable[..., _Result], *arguments: SignoffScenario | Installation | Flask
-) -> _Result:
+def run_or_restore[Result](
+    steps: Callable[..., Result], *arguments: SignoffScenario | Installation | Flask
+) -> Result:
     """Return ``steps(*arguments)``, or restore what an earlier call with the same keys left behind.
 
     The arguments are a scenario that has just been built, and an installation or its application. *steps*

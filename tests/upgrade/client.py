@@ -89,14 +89,14 @@ class Browser:
         """The text of the current page, without markup."""
         return html.unescape(" ".join(re.sub(r"<[^>]*>", " ", self.response.text).split()))
 
-    def open_page(self, path: str, **options: Any) -> "Browser":
+    def open_page(self, path: str, **options: Any) -> Browser:
         self.response = self.client.open(
             path, headers={"Accept-Language": "en"}, follow_redirects=True, buffered=True, **options
         )
         assert self.response.status_code < 300, f"{path}: {self.response.status} {self.text[:1500]}"
         return self
 
-    def submit_form(self, action: str | None = None, /, **fields: Any) -> "Browser":
+    def submit_form(self, action: str | None = None, /, **fields: Any) -> Browser:
         """Submit the first form on the current page that has all of *fields*, and *action* if given."""
         forms = [
             form
@@ -107,7 +107,7 @@ class Browser:
         action = forms[0]["action"] or self.response.request.full_path
         return self.open_page(action, method="POST", data=forms[0]["defaults"] | fields)
 
-    def press_button(self, label: str, **fields: Any) -> "Browser":
+    def press_button(self, label: str, **fields: Any) -> Browser:
         """Submit the form of the button with this label, which may override the form's action."""
         (button,) = lxml.html.fromstring(self.response.text).xpath(
             "//button[contains(., $label)]", label=label

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from itertools import islice
-from typing import Final, TypeVar
+from typing import Final
 
 from pydantic import TypeAdapter, ValidationError
 from pydantic_core import ErrorDetails
@@ -16,7 +16,6 @@ from portal.core.errors import FieldError, NotFound
 from portal.core.errors import ValidationError as PortalValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 
-ModelT = TypeVar("ModelT", bound=RequestModel)
 _MAX_ERRORS: Final = 50
 """The maximum number of errors in one response."""
 _MAX_TOKENS: Final = 500_000
@@ -39,7 +38,7 @@ class MalformedRequestError(PortalValidationError):
     code = "malformed"
 
 
-def parse_request_body(shape: type[ModelT], data: bytes) -> ModelT:
+def parse_request_body[ModelT: RequestModel](shape: type[ModelT], data: bytes) -> ModelT:
     """Parse a JSON body into the model *shape* strictly, without type coercion.
 
     Raises `MalformedRequestError` for a schema violation, and `PortalValidationError` for control characters
@@ -56,7 +55,9 @@ def parse_request_body(shape: type[ModelT], data: bytes) -> ModelT:
     return model
 
 
-def parse_query_parameters(shape: type[ModelT], values: Mapping[str, Sequence[str]]) -> ModelT:
+def parse_query_parameters[ModelT: RequestModel](
+    shape: type[ModelT], values: Mapping[str, Sequence[str]]
+) -> ModelT:
     """Parse query parameters, each of which may appear only once. Raises `MalformedRequestError`."""
     try:
         return shape.model_validate(

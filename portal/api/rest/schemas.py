@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Annotated, Any, ClassVar, Final, Generic, Self, TypeVar
+from typing import Annotated, Any, ClassVar, Final, Self, TypeVar
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, GetCoreSchemaHandler, WithJsonSchema
 from pydantic_core import CoreSchema
@@ -155,7 +155,7 @@ class Download:
 S = TypeVar("S", bound=ResponseModel)
 
 
-class Page(ResponseModel, Generic[S]):
+class Page[S: ResponseModel](ResponseModel):
     """One page of a list."""
 
     items: list[S]

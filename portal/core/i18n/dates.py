@@ -37,7 +37,7 @@ def get_babel_locale(tag: str) -> Locale:
     """Return the Babel locale for a BCP 47 tag, falling back to English."""
     try:
         return Locale.parse(_LOCALE_OVERRIDES.get(tag, tag).replace("-", "_"))
-    except (UnknownLocaleError, ValueError):
+    except UnknownLocaleError, ValueError:
         return Locale.parse(_LOCALE_OVERRIDES[SOURCE_LANGUAGE])
 
 
@@ -86,7 +86,7 @@ def to_local_time(instant: datetime, style: DateStyle) -> datetime:
     """Convert an aware datetime to the user's zone, or to UTC if that zone is unknown."""
     try:
         return instant.astimezone(ZoneInfo(style.zone))
-    except (KeyError, ValueError, OSError):
+    except KeyError, ValueError, OSError:
         return instant.astimezone(ZoneInfo("UTC"))
 
 

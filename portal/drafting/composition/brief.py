@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, is_dataclass
 from datetime import date, datetime
 from enum import StrEnum
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
@@ -22,8 +22,6 @@ FORMAT: Final = "rensho/brief/1"
 MAX_BYTES: Final = 200_000
 JURISDICTIONS: Final = ("jp", "eu", "uk", "us")
 
-
-_Choice = TypeVar("_Choice", bound=StrEnum)
 
 _MAX_EXHIBIT_NUMBER: Final = 9_999
 
@@ -319,9 +317,9 @@ def _parse_jurisdictions(reader: BriefFieldReader, value: Mapping[str, Any]) -> 
     return codes or JURISDICTIONS[:1]
 
 
-def _parse_optional_choice(
-    reader: BriefFieldReader, value: Mapping[str, Any], key: str, choices: type[_Choice]
-) -> _Choice | None:
+def _parse_optional_choice[Choice: StrEnum](
+    reader: BriefFieldReader, value: Mapping[str, Any], key: str, choices: type[Choice]
+) -> Choice | None:
     if value.get(key) is None:
         return None
     return choices(reader.choice(value, key, key, tuple(choices)))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, TypeVar
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -57,8 +57,6 @@ from portal.members.seats.service import list_active_seats
 MAX_COMMENT_LENGTH = 4_000
 """Maximum length of a comment or reason, in characters."""
 _MAX_QUOTED_LENGTH = 1_000
-
-Row = TypeVar("Row", Comment, Proposal)
 
 
 @dataclass(frozen=True)
@@ -185,7 +183,7 @@ def can_read_all(act: Actor) -> bool:
     return act.is_staff and (act.may(Permission.comment_moderate) or Role.auditor in act.roles)
 
 
-def list_visible_contributions(
+def list_visible_contributions[Row: (Comment, Proposal)](
     session: Session, act: Actor, model: type[Row], letter: LetterView, how: DiscussionRules
 ) -> tuple[tuple[Row, ...], dict[str, str]]:
     """Return the letter's comments or proposals that the actor may read, oldest first, and the holds.
@@ -375,7 +373,7 @@ def build_passage_path(revision_id: str, place: PassageLocation) -> str:
     return f"/revisions/{revision_id}/passages/{place[0] or '-'}/{place[1] or '-'}"
 
 
-def lock_contribution(
+def lock_contribution[Row: (Comment, Proposal)](
     session: Session, act: Actor, model: type[Row], thing_id: str
 ) -> tuple[Row, LetterView]:
     """Lock and return a contribution and its letter. Raises `NotFound` unless the actor may read it."""
@@ -389,7 +387,7 @@ def lock_contribution(
     return row, letter
 
 
-def get_visible_contribution(
+def get_visible_contribution[Row: (Comment, Proposal)](
     session: Session, act: Actor, model: type[Row], letter: LetterView, contribution_id: str
 ) -> Row:
     """Return one of the letter's comments or proposals. Raises `NotFound` unless the actor may read it."""

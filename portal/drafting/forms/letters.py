@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from urllib.parse import parse_qsl, urlencode
 
 from flask import request
@@ -50,7 +50,6 @@ from portal.web.context import current_language
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_date_style, get_localized_language_name
 
-_Code = TypeVar("_Code", Loss, Part)
 _MAX_PASTE_LOSSES: Final = 5_000
 _OTHER_LANGUAGES: Final = (
     "bg",
@@ -336,7 +335,7 @@ class NewLetterForm(LetterFileForm):
             )
 
 
-def _read_pairs(field: HiddenField, kind: type[_Code]) -> list[tuple[_Code, str]]:
+def _read_pairs[Code: (Loss, Part)](field: HiddenField, kind: type[Code]) -> list[tuple[Code, str]]:
     """Return the URL-encoded pairs of a code and a text in *field*. Raises `ValidationError`."""
     try:
         pairs = parse_qsl(field.data or "", keep_blank_values=True, max_num_fields=_MAX_PASTE_LOSSES)

@@ -34,7 +34,7 @@ def find_cleaned_pdf(store: FileStore, original: bytes) -> CleanedPdf | None:
         report = json.loads(stored)
         if report.pop("version") == __version__:
             return CleanedPdf(store.get(report.pop("data")), **{k: _freeze(v) for k, v in report.items()})
-    except (ValueError, NotFound):
+    except ValueError, NotFound:
         pass
     store.place.remove(name)  # A backend does not overwrite an object with one of the same size.
     return None

@@ -78,7 +78,7 @@ def get_at_path(value: Any, path: str) -> Any:
     for key, index in _TOKEN.findall(path):
         try:
             value = value[key] if key else value[int(index) - 1]
-        except (KeyError, IndexError, TypeError, ValueError):
+        except KeyError, IndexError, TypeError, ValueError:
             return None
     return value
 

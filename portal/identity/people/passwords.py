@@ -154,7 +154,7 @@ def verify_password(password_hash: str | None, password: str) -> bool:
         password = ""
     try:
         is_valid = _hasher.verify(password_hash or _get_dummy_hash(), normalize_password(password))
-    except (VerificationError, InvalidHashError):
+    except VerificationError, InvalidHashError:
         return False
     return is_valid and password_hash is not None
 

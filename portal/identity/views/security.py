@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from flask import Response, current_app, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
@@ -45,7 +45,6 @@ from portal.web.forms import Form, StepUpForm
 from portal.web.hooks import get_hooks
 from portal.web.responses import add_retry_after, flash_and_redirect
 
-LinkTarget = TypeVar("LinkTarget")
 _EMAIL_INPUT_ATTRS = {"autocomplete": "username", "type": "email", "inputmode": "email"}
 
 
@@ -124,7 +123,7 @@ def reset(token: str) -> ResponseReturnValue:
     return hide_url_from_referrer((page, form.status_code))
 
 
-def resolve_link_token(act: Actor, read: Callable[..., LinkTarget], token: str) -> LinkTarget:
+def resolve_link_token[LinkTarget](act: Actor, read: Callable[..., LinkTarget], token: str) -> LinkTarget:
     """Look up an emailed link's token with *read*. Invalid tokens count against the rate limit."""
     limits = rate_limits.get_rate_limits("link", act)
 

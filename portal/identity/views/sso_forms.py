@@ -40,6 +40,6 @@ def load_form(digest: str) -> SavedForm | None:
     """Return the stored form, unless it has expired or is not the signed-in user's."""
     try:
         person_id, _, sealed = current_temp_files().get(digest).decode().partition(":")
-    except (NotFound, UnicodeError):
+    except NotFound, UnicodeError:
         return None
     return load_saved_form(sealed) if person_id == get_signed_in_user().person_id else None

@@ -27,7 +27,7 @@ def format_local_dates(day: date, languages: Iterable[str]) -> dict[str, str]:
 def _format_date(day: date, language: str) -> str:
     try:
         text = " ".join(format_date(day, "long", Locale.parse(language, sep="-")).split())
-    except (UnknownLocaleError, ValueError):
+    except UnknownLocaleError, ValueError:
         return day.isoformat()
     is_unprintable = find_unprintable_char(text, "serif", language) or find_unprintable_char(
         text, "sans", language

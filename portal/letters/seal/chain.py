@@ -144,7 +144,7 @@ def _parse_certificates(data: bytes) -> list[bytes]:
             certificates += [
                 item.chosen.dump() for item in cms.ContentInfo.load(part)["content"]["certificates"]
             ]
-        except (ValueError, TypeError, KeyError):
+        except ValueError, TypeError, KeyError:
             certificates.append(part)
     return certificates
 
@@ -154,6 +154,6 @@ def _is_issued_by(certificate: bytes, issuer: bytes) -> bool:
         x509.load_der_x509_certificate(certificate).verify_directly_issued_by(
             x509.load_der_x509_certificate(issuer)
         )
-    except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm, x509.InvalidVersion):
+    except ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm, x509.InvalidVersion:
         return False
     return True

@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 from time import sleep
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from urllib.parse import quote, unquote_to_bytes, urlsplit
 
 from asn1crypto import cms, core, tsp
@@ -46,7 +46,6 @@ MAX_WAIT: Final = timedelta(seconds=60)
 _EGRESS_POLICY: Final = http_client.EgressPolicy(loopback=True, private=True, plain=True)
 """The operator configures the URLs and the responses are signed, so plain HTTP is usual and allowed."""
 
-_T = TypeVar("_T")
 
 log = logging.getLogger(__name__)
 
@@ -230,7 +229,7 @@ def list_authorities(settings: Settings, *, max_wait: timedelta = MAX_WAIT) -> l
     ]
 
 
-def call_with_failover(settings: Settings, action: Callable[[TimestampAuthority], _T]) -> _T:
+def call_with_failover[T](settings: Settings, action: Callable[[TimestampAuthority], T]) -> T:
     """Call *action* with each authority in turn, and return its first result.
 
     If all fail, raise `TimestampError` with every cause, or `AuthorityBusyError` if any of them was busy.

@@ -167,7 +167,7 @@ def count_verification(act: Actor, limit: str = "verify") -> None:
     """
     try:
         db.run(throttle_verification, act, limit)
-    except (DBAPIError, errors.DatabaseBusyError):
+    except DBAPIError, errors.DatabaseBusyError:
         logging.getLogger(__name__).exception("Could not update the verification count.")
 
 

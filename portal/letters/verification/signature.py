@@ -145,7 +145,7 @@ def claims_pinned_certificate(data: bytes, place: SignatureRange, pinned: Pinned
     try:
         info, _ = _parse_signer(_extract_cms(data, place))
         return pinned.certificate in _list_certificates(info)
-    except (SignatureError, ValueError, TypeError, KeyError):
+    except SignatureError, ValueError, TypeError, KeyError:
         return False
 
 

@@ -161,7 +161,7 @@ def _extract_original(data: bytes, digest: str, proof_text: str | None) -> bytes
             edition for edition in entry["payload"]["editions"].values() if edition["file"] == digest
         )
         letter = data[: int(edition["size"])]
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+    except ValueError, KeyError, TypeError, AttributeError, RecursionError:
         return data
     return letter if digest_bytes(letter) == edition["original"] else data
 
@@ -197,7 +197,7 @@ def _load_embedded_files(context: _VerificationContext) -> None:
         projection = json.loads(records[0])
         is_ours = projection["format"] == FORMAT and projection["kind"] == "projection"
         facts = get_record_facts(projection)
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+    except ValueError, KeyError, TypeError, AttributeError, RecursionError:
         return
     if (
         is_ours
@@ -413,7 +413,7 @@ def _check_embedded_files(context: _VerificationContext, projection: Mapping[str
         ):
             return msg("The file does not start with the PDF that the signatories approved.")
         fingerprint, is_stamped = projection["seal"]["fingerprint"], projection["seal"]["timestamped"]
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return msg("The embedded record cannot be read.")
     if context.pinned is not None and fingerprint != context.pinned.fingerprint:
         return msg("The record specifies a different seal certificate.")
@@ -497,7 +497,7 @@ def _check_log_entry(context: _VerificationContext, data: bytes, verifier: Verif
                 and get_base_origin(projection["log"]["origin"]) == get_base_origin(verifier.name)
             ):
                 return msg("The record specifies a different log.")
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except ValueError, KeyError, TypeError, AttributeError:
         return msg("The log entry cannot be read.")
     return None
 

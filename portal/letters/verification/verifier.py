@@ -129,7 +129,7 @@ def verify_in_subprocess(
         response = json.loads(_run_sandbox(json.dumps(request).encode(), timeout, sandbox))
         verdict = deserialize_verdict(response["verdict"])
         steps, facts, is_ours = list(verdict.steps), dict(verdict.facts), bool(response["is_ours"])
-    except (subprocess.SubprocessError, OSError, ValueError, KeyError):
+    except subprocess.SubprocessError, OSError, ValueError, KeyError:
         return _build_unfinished_verdict(digest, size)
     return _build_verdict(digest, register, steps, {**facts, "size": size}, is_ours=is_ours)
 

@@ -31,7 +31,7 @@ def is_same_document(data: bytes, rendered: bytes) -> bool:
     pairs = zip(iter_inflated_parts(data), iter_inflated_parts(rendered), strict=True)
     try:
         return data == rendered or all(actual == expected for actual, expected in pairs)
-    except (ValueError, zlib.error):
+    except ValueError, zlib.error:
         return False
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final, Generic, Protocol, TypeVar
+from typing import Final, Protocol
 
 from portal.lib.pdf.interpreters import sum_lengths
 
@@ -24,10 +24,7 @@ class MeasuredFootnote(Protocol):
         """The number of lines."""
 
 
-NoteT = TypeVar("NoteT", bound=MeasuredFootnote)
-
-
-class FootnoteArea(Generic[NoteT]):
+class FootnoteArea[NoteT: MeasuredFootnote]:
     """The footnotes of the current page. `height` is the space that they occupy."""
 
     def __init__(self, page: float) -> None:

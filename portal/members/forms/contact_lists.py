@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
-from typing import Final, Generic, Protocol, TypeVar
+from typing import Final, Protocol
 
 from flask import request
 from sqlalchemy.orm import Session
@@ -45,11 +45,8 @@ class _Parsed(Protocol):
     def text(self) -> str: ...
 
 
-T = TypeVar("T", bound=_Parsed)
-
-
 @dataclass(frozen=True)
-class SubmittedList(Generic[T]):
+class SubmittedList[T: _Parsed]:
     """A list as read in this request.
 
     ``text`` is the new content of the text field. ``problems`` explain why the latest choices were rejected.
@@ -75,7 +72,7 @@ class SubmittedList(Generic[T]):
         return fields
 
 
-def read_submitted_list(
+def read_submitted_list[T: _Parsed](
     text: str,
     schema: TableSchema,
     read: Callable[[bytes | str, ImportChoices], T],

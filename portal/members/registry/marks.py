@@ -71,7 +71,7 @@ def looks_current(status: str) -> bool:
 
 def choose_status(headings: Sequence[str], cells: Sequence[str]) -> str:
     """Return the first of a row's statuses, such as the company's and the person's, that is not current."""
-    statuses = map(_read_status, headings, map(str.strip, cells))
+    statuses = map(_read_status, headings, map(str.strip, cells), strict=False)
     # No under "Archived" shows that the company still has someone, which an empty cell does not.
     current = "Active" if "".join(headings).isascii() else "在籍"
     return min(

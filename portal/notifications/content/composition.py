@@ -186,7 +186,7 @@ def _find_logo(branding: Branding, store: FileStore | None) -> bytes | None:
         return None
     try:
         return _load_logo(store, branding.logo)
-    except (NotFound, StorageUnavailableError, UnusableImageError):
+    except NotFound, StorageUnavailableError, UnusableImageError:
         return None
 
 

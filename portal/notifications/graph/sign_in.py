@@ -134,7 +134,7 @@ def redeem_code(app: Application, *, redirect_uri: str, code: str, code_verifier
         address = claims.get("email") or claims["preferred_username"]
         is_ours = claims["aud"].lower() == app.client_id.lower()
         is_valid = is_ours and re.fullmatch(r"[^\s<>,@]+@[^\s<>,@]+", address)
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except ValueError, LookupError, TypeError, AttributeError:
         is_valid = False
     if not is_valid:
         raise MailServerError("the ID token names no mailbox for this application", MailFailure.sign_in)
@@ -188,7 +188,7 @@ def _request_tokens(app: Application, grant_type: str, **parameters: str) -> Tok
         )
         # An omitted scope is the one requested (RFC 6749 §5.1). Graph's may have its URL as a prefix.
         scopes = unquote(body.get("scope", _SCOPES)).lower().split()
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         raise _classify_refusal(response) from None
     if not any(scope.rpartition("/")[2] == "mail.send" for scope in scopes):
         raise MailServerError("Mail.Send was not granted", MailFailure.sign_in)

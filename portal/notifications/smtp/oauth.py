@@ -67,7 +67,7 @@ class OAuthClient:
         try:
             body = json.loads(response.body)
             return str(body["access_token"]), int(body.get("expires_in", 0))
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             # Report only error codes: the description may quote the request.
             codes = re.findall(rb'"error"\s*:\s*"([a-z_]{1,40})"|(AADSTS\d+)', response.body)
             details = [f"status {response.status}", *(b"".join(code).decode() for code in codes[:2])]

@@ -52,7 +52,7 @@ def parse_csp_reports(data: bytes, host: str, route: Callable[[str], str]) -> It
     """
     try:
         payload = json.loads(data)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return
     for body in _iter_report_bodies(payload):
         policy = _get_field(body, "effectiveDirective", "effective-directive", "violated-directive")

@@ -121,7 +121,7 @@ def _match_route(path: str) -> str:
     """Return the route pattern of a local path, or ``none`` if no route matches."""
     try:
         rule, _values = current_app.url_map.bind("localhost").match(path, method="GET", return_rule=True)
-    except (HTTPException, UnicodeError):  # Werkzeug cannot encode a lone surrogate in a redirect URL.
+    except HTTPException, UnicodeError:  # Werkzeug cannot encode a lone surrogate in a redirect URL.
         return "none"
     return rule.rule
 

@@ -74,7 +74,7 @@ def get_effective_installation(installation: Installation) -> Installation:
                 sealer = seals.load_stored_sealer(stored, settings, is_generated=stored is generated)
             else:
                 settings = _apply_section(settings, section, stored)
-        except (InvalidSettingError, SealKeyError):
+        except InvalidSettingError, SealKeyError:
             unreadable[section] = _UNREADABLE[section]
     if Section.mail in unreadable:
         settings = replace(settings, mail=_UNREADABLE_MAIL, is_mail_public_only=True)

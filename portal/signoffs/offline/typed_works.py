@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import TypeVar
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -25,12 +24,10 @@ from portal.signoffs.signed_works.signing_list import select_new_works
 from portal.works.fields.work import WorkRow
 from portal.works.submissions.service import load_submission_rows
 
-_T = TypeVar("_T")
 
-
-def record_with_works(
-    session: Session, act: Actor, record: Recorder[_T], rows: Sequence[WorkRow], entry: OfflineEntry
-) -> _T:
+def record_with_works[T](
+    session: Session, act: Actor, record: Recorder[T], rows: Sequence[WorkRow], entry: OfflineEntry
+) -> T:
     """Add *rows* to the list that was shown, and call *record* with an *entry* that covers the new list.
 
     Raises `Conflict` if the company has its own list.

@@ -234,7 +234,7 @@ def verify_receipt(value: Mapping[str, Any]) -> bool:
             and digest_of(value["consent_texts"]) == act["shown"]["consents"]
             and digest_of(value["frame"]) == act["shown"]["frame"]
         )
-    except (KeyError, TypeError, AttributeError, ValueError, RecursionError):  # Malformed input.
+    except KeyError, TypeError, AttributeError, ValueError, RecursionError:  # Malformed input.
         return False
 
 

@@ -10,7 +10,7 @@ import secrets
 import unicodedata
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -45,7 +45,6 @@ NO_CODE_MESSAGE: Final = msg("You cannot use an emailed code here. Sign in to co
 _ENTERED_FOR: Final = "entered_for"
 """In the factor of a reused code, the id of the request for which it was entered, or `SIGN_IN_PAGE`."""
 
-Result = TypeVar("Result")
 _CodeHolder = SignatureRequest | SignOnRequest
 
 
@@ -219,7 +218,7 @@ def renew_code_session(
     return _use_code(act, request_id, code, renew)
 
 
-def _use_code(
+def _use_code[Result](
     act: Actor,
     request_id: str | None,
     code: str,

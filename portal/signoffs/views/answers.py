@@ -391,7 +391,7 @@ def comment(round_id: str) -> ResponseReturnValue:
     keep_answer(round_id, SignoffForm())
     try:
         view = db.run(participation.take_part, current_actor(), round_id=round_id)
-    except (Conflict, StaleDataError, NotFound):
+    except Conflict, StaleDataError, NotFound:
         # The signing page says what has happened to the vote. A round that is not visible raises NotFound.
         db.read(load_signing_page, current_actor(), source=round_id)
         return redirect(url_for("signoffs.sign", round_id=round_id), 303)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from flask import g, render_template, request, url_for
 from flask import session as cookie
@@ -45,8 +45,6 @@ _COOKIE_KEY: Final = "signature_request"
 _OPENED_KEY: Final = "opened_requests"
 """The requests that an ordinary session has used, newest first, so that each tab can return to its own."""
 _MAX_OPENED: Final = 10
-
-_Form = TypeVar("_Form", bound=CodeForm)
 
 
 def load_link(token: str) -> LinkView:
@@ -350,7 +348,7 @@ def _render_code_page(
     return page, 422 if problems else 200
 
 
-def restore_form(link: LinkView, form_class: type[_Form], target: str = "") -> _Form | None:
+def restore_form[Form: CodeForm](link: LinkView, form_class: type[Form], target: str = "") -> Form | None:
     """Return the form for which this browser awaits the link's code. *target* is the path it leads to."""
     if link.needs_sign_in or is_holder(link):
         return None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 
 from flask import Response, flash, get_flashed_messages, redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
@@ -27,8 +27,6 @@ from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user
 from portal.web.installation import current_log_key
 from portal.works.submissions.service import count_works_by_consent
-
-_Proof = TypeVar("_Proof")
 
 bp.add_app_template_global(format_printed_person)
 
@@ -110,7 +108,7 @@ def _load_proof_document(signoff_id: str) -> Mapping[str, Any]:
     return _require_proof(lambda: db.read(service.get_proof_document, act, signoff_id=signoff_id, vkey=vkey))
 
 
-def _require_proof(read: Callable[[], _Proof | None]) -> _Proof:
+def _require_proof[Proof](read: Callable[[], Proof | None]) -> Proof:
     """Return what *read* finds, first signing a checkpoint if the worker has not yet covered the entry."""
     if (proof := read()) is not None:
         return proof

@@ -6,7 +6,7 @@ A form is kept with its digests, whole or not at all. It proves nothing, and is 
 from __future__ import annotations
 
 from datetime import timedelta
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from flask import session as cookie
 from werkzeug.datastructures import MultiDict
@@ -23,8 +23,6 @@ _LIFETIME: Final = timedelta(minutes=30)
 _MAX_FORMS: Final = 3
 _MAX_BYTES: Final = 512 * 1024
 """Limits what is stored before a code is entered. The longest list that can be pasted fits."""
-
-_Form = TypeVar("_Form", bound=CodeForm)
 
 
 def get_browser_token() -> str:
@@ -47,7 +45,7 @@ def has_form(key: str) -> bool:
     return _read_values(key) is not None
 
 
-def restore_form(key: str, form_class: type[_Form]) -> _Form | None:
+def restore_form[Form: CodeForm](key: str, form_class: type[Form]) -> Form | None:
     """Return the form kept under *key*, if any."""
     values = _read_values(key)
     return None if values is None else form_class(formdata=MultiDict(values))

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import filterfalse, pairwise, product
-from typing import Final, TypeVar
+from typing import Final
 
 from portal.core.i18n.messages import msg
 from portal.table_imports.spreadsheets.notices import Notice
@@ -51,7 +51,6 @@ TOO_MANY_CELLS: Final = msg(
 )
 _MAX_HEADER_CELLS: Final = 256
 
-T = TypeVar("T")
 _AUXILIARY_NAME: Final = re.compile(
     r"記入例|入力例|記載例|見本|サンプル|^例|説明|記入方法|記入要領|注意|凡例|履歴|表紙|目次|選択肢|はじめに|旧"
     r"|\b(examples?|samples?|instructions?|read ?me|notes?|help|guide"
@@ -363,7 +362,7 @@ def _slice_field(matcher: HeadingMatcher, grid: Grid, block: Block, key: str, ro
     return columns[0] if columns else [""] * int(rows.stop - rows.start)
 
 
-def _join(parts: Sequence[Sequence[T]]) -> Sequence[T]:
+def _join[T](parts: Sequence[Sequence[T]]) -> Sequence[T]:
     return parts[0] if len(parts) == 1 else [item for part in parts for item in part]
 
 

@@ -9,9 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, Final, Generic, TypeVar
-
-T = TypeVar("T")
+from typing import Any, Final
 
 SORT: Final = "sort"
 ORDER: Final = "order"
@@ -139,7 +137,7 @@ def toggle_sort(spec: TableSpec, asked: TableQuery, name: str) -> TableQuery:
 
 
 @dataclass(frozen=True)
-class TablePage(Generic[T]):
+class TablePage[T]:
     """One page of rows, with its number (from 1), the page count and the total row count (``found``)."""
 
     rows: tuple[T, ...]
@@ -155,7 +153,7 @@ def get_page_bounds(found: int, page: int, size: int) -> tuple[int, int, int]:
     return page, pages, (page - 1) * size
 
 
-def sort_and_paginate(
+def sort_and_paginate[T](
     spec: TableSpec, asked: TableQuery, rows: Iterable[T], keys: Mapping[str, Callable[[T], Any]]
 ) -> TablePage[T]:
     """Sort already filtered *rows* and return the requested page. The sort is stable.
@@ -165,13 +163,13 @@ def sort_and_paginate(
     return paginate_rows(spec, asked, sort_rows(rows, keys[asked.sort], descending=asked.descending))
 
 
-def paginate_rows(spec: TableSpec, asked: TableQuery, rows: Sequence[T]) -> TablePage[T]:
+def paginate_rows[T](spec: TableSpec, asked: TableQuery, rows: Sequence[T]) -> TablePage[T]:
     """Return the requested page of *rows*, which are already filtered and sorted."""
     page, pages, offset = get_page_bounds(len(rows), asked.page, spec.size)
     return TablePage(tuple(rows[offset : offset + spec.size]), page, pages, len(rows))
 
 
-def sort_rows(rows: Iterable[T], key: Callable[[T], Any], *, descending: bool) -> Sequence[T]:
+def sort_rows[T](rows: Iterable[T], key: Callable[[T], Any], *, descending: bool) -> Sequence[T]:
     """Sort *rows* by *key*, placing rows whose key is None last."""
     keyed: list[tuple[Any, T]] = []
     unkeyed: list[T] = []

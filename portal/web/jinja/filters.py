@@ -165,7 +165,7 @@ def get_native_language_name(tag: str) -> str:
     """Return a language's capitalized native name (``English``, ``日本語``), or the tag if it is unknown."""
     try:
         name = Locale.parse(tag, sep="-").get_display_name() or tag
-    except (UnknownLocaleError, ValueError):
+    except UnknownLocaleError, ValueError:
         return tag
     return name[:1].upper() + name[1:]
 
@@ -174,7 +174,7 @@ def get_localized_language_name(tag: str) -> str:
     """Return a language's capitalized name in the page's language (``Japanese``, ``英語``)."""
     try:
         name = Locale.parse(tag, sep="-").get_display_name(get_babel_locale(current_language())) or tag
-    except (UnknownLocaleError, ValueError):
+    except UnknownLocaleError, ValueError:
         return tag
     return name[:1].upper() + name[1:]
 

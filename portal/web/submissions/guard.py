@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable
 from contextlib import ExitStack
 from datetime import UTC, datetime
-from typing import Final, TypeVar
+from typing import Final
 
 from flask import Flask, Response, current_app, g, make_response, redirect, request
 from sqlalchemy.exc import SQLAlchemyError
@@ -40,8 +40,6 @@ _WAIT_SECONDS: Final = 2.0
 """How long a repetition waits for the first request to store its result page."""
 _POLL_SECONDS: Final = 0.05
 
-View = TypeVar("View", bound=Callable[..., object])
-
 
 def init(app: Flask) -> None:
     """Register the request hooks. Call it after the access checks are registered."""
@@ -51,7 +49,7 @@ def init(app: Flask) -> None:
     app.register_error_handler(RepeatedSubmissionError, lambda _error: _replay(g.submission))
 
 
-def has_own_key(view: View) -> View:
+def has_own_key[View: Callable[..., object]](view: View) -> View:
     """Exempt a view whose use case takes an idempotency key, and so finds its result even after a crash."""
     view.has_own_key = True  # type: ignore[attr-defined]  # read by is_guarded
     return view

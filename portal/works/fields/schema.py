@@ -255,7 +255,7 @@ class _WorksHeadingMatcher(HeadingMatcher):
         merged = dict(enumerate(columns))
         for _, family, given in iter_name_pairs(headings):
             del merged[given]
-            merged[family] = list(map(join_name, columns[family], columns[given]))
+            merged[family] = list(map(join_name, columns[family], columns[given], strict=False))
         return list(merged.values())
 
     def _holds_creators(self, heading: str, values: Sequence[str]) -> bool:

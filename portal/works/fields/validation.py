@@ -123,7 +123,7 @@ def parse_work_columns(
     texts = {column: _clean_column(column, column_cells, reject) for column, column_cells in cells.items()}
     for column in (*TITLE_FIELDS, WorkField.romanised):
         if column in texts and WorkField.volume in texts:
-            titles = list(map(cell_text.add_volume, texts[column], texts[WorkField.volume]))
+            titles = list(map(cell_text.add_volume, texts[column], texts[WorkField.volume], strict=False))
             texts[column] = _clean_column(column, titles, reject)
     works = _build_works(texts, lines, parsers or {}, reject, valid)
     _validate_cross_fields(works, reject)
@@ -202,7 +202,7 @@ def parse_work_row(
 # --- Columns ---
 
 
-def _parse_column(
+def _parse_column[Value: Hashable](
     column: WorkField,
     texts: Sequence[str],
     parse: Callable[[str], Value],

@@ -189,7 +189,7 @@ def is_small_file(data: bytes) -> bool:
                 return False
             sheets = [n for n in archive.namelist() if n.startswith("xl/worksheets/") or n == "content.xml"]
             return all(_count_sheet_rows(archive, name, max_size) <= SMALL_ROWS + 1 for name in sheets)
-    except (zipfile.BadZipFile, zlib.error, ValueError, OSError, EOFError, NotImplementedError, RuntimeError):
+    except zipfile.BadZipFile, zlib.error, ValueError, OSError, EOFError, NotImplementedError, RuntimeError:
         return True  # The file is unreadable, so report that without starting a task.
 
 

@@ -226,7 +226,9 @@ def _load_draft_page(
     if sort == "number" and not descending and not is_filtered:
         works = _draft_rows_query(session, row.id, offset)
         rows = works_from_raw_rows(work[1:] for work in works)
-        return RowsPage(tuple(map(NumberedRow, (work.number for work in works), rows)), page, pages, total)
+        return RowsPage(
+            tuple(map(NumberedRow, (work.number for work in works), rows, strict=False)), page, pages, total
+        )
     order = works_order_by(DraftWork, DraftWork.sorted_by, sort, descending=descending)
     # Select the numbers first, which are indexed in order or cheap to sort, then load only 50 full rows.
     query = (

@@ -179,7 +179,7 @@ def pack_match_keys(works: WorkColumns) -> tuple[bytes, bytes]:
     A key is the first 64 bits of its SHA-256, and a number (one-based) has 32 bits. Both are signed and
     little-endian. A hash collision only causes one unnecessary comparison.
     """
-    all_keys = map(add_loose_keys, build_match_keys(works), works.fields["creators"])
+    all_keys = map(add_loose_keys, build_match_keys(works), works.fields["creators"], strict=False)
     keys_per_work = list(drop_common_keys(all_keys))
     keys = b"".join([_hash_key(key) for work_keys in keys_per_work for key in work_keys])
     numbers = array(

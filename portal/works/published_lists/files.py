@@ -5,18 +5,16 @@ from __future__ import annotations
 import gzip
 import lzma
 import shutil
-import sys
 import zipfile
 import zlib
 from collections.abc import Iterator, Sequence
+from compression import zstd
 from io import BufferedIOBase
 from pathlib import Path
 from typing import IO, Final
 
 from portal.core.i18n.messages import msg
 from portal.table_imports.spreadsheets.table import ReadError
-
-from compression import zstd
 
 _MAX_FILES: Final = 10_000
 _MAX_BYTES: Final = 64 << 30

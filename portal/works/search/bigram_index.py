@@ -11,11 +11,9 @@ import re
 import zlib
 from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
-from typing import Final, TypeVar
+from typing import Final
 
 from portal.core.normalization import SearchTerms, matches_search
-
-Key = TypeVar("Key")
 
 _BIGRAM: Final = re.compile("(?=([^ \n]{2}))")
 _KANJI: Final = re.compile("[\u3400-\u9fff\U00020000-\U0010ffff]")
@@ -102,6 +100,6 @@ def iter_set_bits(bits: int) -> Iterator[int]:
             yield from (8 * offset + n for n in range(8) if byte >> n & 1)
 
 
-def filter_true_matches(texts: Iterable[tuple[Key, str]], words: SearchTerms) -> list[tuple[Key, str]]:
+def filter_true_matches[Key](texts: Iterable[tuple[Key, str]], words: SearchTerms) -> list[tuple[Key, str]]:
     """Return the candidates whose text contains the words."""
     return [candidate for candidate in texts if matches_search(candidate[1], words)]

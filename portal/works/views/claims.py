@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from flask import request
 from flask.typing import ResponseReturnValue
@@ -60,7 +60,6 @@ _LABEL_CONTEXT: Final[dict[str, Any]] = {
     "claim_states": STATE_LABELS,
     "own_states": OWN_LABELS,
 }
-ItemT = TypeVar("ItemT")
 
 
 @route(bp, "/campaigns/<campaign_id>/works/claims", Permission.claim_read)
@@ -81,7 +80,7 @@ def claims(campaign_id: str) -> ResponseReturnValue:
     )
 
 
-def _paginate(items: Sequence[ItemT]) -> dict[str, Any]:
+def _paginate[ItemT](items: Sequence[ItemT]) -> dict[str, Any]:
     """Return the template context for the requested page of claims."""
     pages = max(1, -(-len(items) // CLAIMS_PAGE_SIZE))
     page = min(get_int_parameter("page", 1), pages)

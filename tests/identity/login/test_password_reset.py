@@ -184,7 +184,7 @@ def test_only_one_concurrent_use_of_reset_link_succeeds(app, browser, monkeypatc
                 make_actor(person_id=None), token=token, new=f"{number} crows above the harbour"
             )
             succeeded.append(number)
-        except (NotFound, Conflict):
+        except NotFound, Conflict:
             pass
 
     hash_barrier = threading.Barrier(4)

@@ -62,7 +62,7 @@ class SsoWorld:
     provider: str = ""
     before: dict[str, int] = field(default_factory=dict)
 
-    def fill(self) -> "SsoWorld":
+    def fill(self) -> SsoWorld:
         """Create the members, the users, the provider and Mina's link to it."""
         discovery._cache.clear()
         self.server.faults = ProviderFaults()

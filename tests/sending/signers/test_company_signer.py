@@ -40,7 +40,7 @@ class _Company:
     def appoint(self, person: CompanyPerson, *, dismiss: bool = False) -> None:
         self.run(appoint_signer, person=person, dismiss=dismiss)
 
-    def absorb(self, duplicate: "_Company") -> None:
+    def absorb(self, duplicate: _Company) -> None:
         db.run(merge_entry, self.staff, twin_id=duplicate.id, kept_id=self.id)
 
     def add_user(self, person: CompanyPerson) -> SeatView:

@@ -30,13 +30,13 @@ class User(Browser):
     def path(self) -> str:
         return self.response.request.path
 
-    def follow_link(self, pattern: str) -> "User":
+    def follow_link(self, pattern: str) -> User:
         """Open the first link on the current page whose target matches *pattern*."""
         return self.open_page(
             next(href for href in links(page(self.response.text)) if re.search(pattern, href))
         )
 
-    def follow_mail(self, prefix: str) -> "User":
+    def follow_mail(self, prefix: str) -> User:
         """Open the newest link starting with *prefix* that was mailed to this user."""
         run_worker(self.app)
         files = sorted(self.app.extensions["rensho-settings"].outbox_dir.glob("*.eml"))
@@ -46,7 +46,7 @@ class User(Browser):
         )
         return self.open_page(re.findall(rf"http://localhost:8000({prefix}\S+)", text)[-1])
 
-    def accept_invitation(self) -> "User":
+    def accept_invitation(self) -> User:
         self.submit_form(name=self.email.partition("@")[0].title(), password=PASSWORD, answer="accept")
         secret = re.search(r'<code class="secret">([A-Z2-7-]+)', self.response.text)[1].replace("-", "")
         return self.submit_form(new_code=pyotp.TOTP(secret).now())

@@ -23,7 +23,7 @@ from tests.walk.labels import reads_as
 from tests.walk.people import COMPANIES, OUTSIDERS, Person, Role
 
 Visit = Generator[Step, None, Tab]
-Stage = Generator[Step, None, None]
+Stage = Generator[Step]
 
 ZONE = ZoneInfo("Asia/Tokyo")
 _TO_ACCOUNT = "^(Set up your account|Sign in\\b)"

@@ -60,5 +60,5 @@ def _set_resource_limits() -> None:
     ):
         try:
             resource.setrlimit(kind, (limit, limit))
-        except (ValueError, OSError):  # macOS does not support an address space limit.
+        except ValueError, OSError:  # macOS does not support an address space limit.
             continue

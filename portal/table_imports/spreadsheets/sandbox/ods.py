@@ -322,7 +322,7 @@ def get_cell_value(attributes: Attributes, text: str, epoch: date, *, has_paragr
             percent = format_cell(float(attributes[_OFFICE + "value"]) * 100)
             is_exact = math.isclose(float(text.strip("% \xa0").replace(",", ".") or "nan"), float(percent))
             return text if is_exact else f"{percent}%"
-    except (KeyError, ValueError, OverflowError):
+    except KeyError, ValueError, OverflowError:
         return text
     return text or attributes.get(_OFFICE + "string-value", "")
 
