@@ -138,7 +138,7 @@ editor: $(EDITOR_TOOLS) ## rebuild static/editor from editor/src (needs Node.js)
 
 NPM := tests/browser/node_modules/.package-lock.json
 $(NPM): tests/browser/package-lock.json
-	@command -v npm >/dev/null 2>&1 || { echo "npm was not found; Debian, Ubuntu: apt install nodejs npm; macOS: brew install node"; exit 1; }
+	@command -v npm >/dev/null 2>&1 || { echo "npm was not found; install Node.js 26"; exit 1; }
 	@cd tests/browser && npm ci --loglevel=error
 	@touch $@
 

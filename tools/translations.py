@@ -14,9 +14,11 @@ Messages are extracted from the source on each run, so that a new one cannot be 
 import io
 import re
 import sys
+from contextlib import redirect_stderr
 from functools import cache
 from pathlib import Path
 
+from babel import Locale
 from babel.messages.catalog import Catalog, Message
 from babel.messages.extract import DEFAULT_KEYWORDS, extract_from_dir
 from babel.messages.frontend import parse_mapping_cfg
@@ -74,9 +76,10 @@ def extract_messages(root: Path = ROOT) -> Catalog:
             for pattern, value in options.items()
             if pattern.startswith(f"{folder}/")
         }
-        for name, line, msgid, comments, context in extract_from_dir(
-            root / folder, folder_methods, folder_options, KEYWORDS
-        ):
+        # Babel warns about every f-string in a call, even one that is only a message's parameter.
+        with redirect_stderr(io.StringIO()):
+            found = list(extract_from_dir(root / folder, folder_methods, folder_options, KEYWORDS))
+        for name, line, msgid, comments, context in found:
             extracted.add(
                 msgid, locations=[(f"{folder}/{name}", line)], auto_comments=comments, context=context
             )
@@ -178,7 +181,7 @@ def create_catalogue(language: str, folder: Path = FOLDER) -> None:
     path.parent.mkdir(parents=True)
     plural = Catalog(locale=language).plural_forms
     path.write_text(
-        f'# {Catalog(locale=language).locale.english_name} texts of the portal.\nmsgid ""\nmsgstr ""\n'
+        f'# {Locale.parse(language).english_name} texts of the portal.\nmsgid ""\nmsgstr ""\n'
         f'"Language: {language}\\n"\n"Plural-Forms: {plural}\\n"\n"MIME-Version: 1.0\\n"\n'
         '"Content-Type: text/plain; charset=utf-8\\n"\n"Content-Transfer-Encoding: 8bit\\n"\n\n',
         encoding="utf-8",

@@ -117,7 +117,7 @@ def _find_drop_time(session: Session, campaign_id: str, member_ids: tuple[str, .
 
 
 @db.batched_query("campaign_id")
-def _list_drops() -> sa.Select[Any]:
+def _list_drops() -> sa.Select[*tuple[Any, ...]]:
     return sa.select(Letter.campaign_id, Letter.dropped)
 
 

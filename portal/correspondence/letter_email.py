@@ -439,7 +439,7 @@ def send_letter(
             )
         )
     given = {name: value for name, value in vars(email).items() if value is not None}
-    values = propose_email(draft) | ({} if email.to is None else {"cc": ()}) | given
+    values: dict[str, Any] = propose_email(draft) | ({} if email.to is None else {"cc": ()}) | given
     to, cc = _validate_recipients(draft, values["to"], values["cc"])
     if not again:
         _require_unsent(draft, [*to, *cc], is_reviewed=seen is not None)

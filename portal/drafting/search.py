@@ -6,6 +6,7 @@ import json
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -65,7 +66,7 @@ def list_letter_titles(session: Session, act: Actor) -> tuple[LetterTitle, ...]:
     if not act.is_staff:
         joined_ids = get_joined_campaign_ids(session, act.member_id or "")
         query = query.where(Letter.campaign_id.in_(joined_ids), Revision.number.is_not(None))
-    rows = [row[:-1] for row in session.execute(query) if act.member_id not in (row.dropped or ())]
+    rows: list[Any] = [row[:-1] for row in session.execute(query) if act.member_id not in (row.dropped or ())]
     return tuple(
         LetterTitle(
             letter_id,

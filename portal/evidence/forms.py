@@ -121,7 +121,7 @@ class ExhibitForm(ExhibitDescriptionForm):
 
         If staff must choose a version, fill in the choices and raise `UnchosenVersionError`.
         """
-        values = self.values | {"sha256": sha256}
+        values: dict[str, Any] = self.values | {"sha256": sha256}
         details = {name: values[name] for name in ("data", "file_name", "captured_at", "url", "sha256")}
         try:
             enclosure = prepare_enclosure(**details, version=self.chosen_version)

@@ -83,7 +83,7 @@ def is_before_numbering(signoff: Any) -> sa.ColumnElement[bool]:
     )
 
 
-def join_answers(query: sa.Select[Any], round_id: str, member_id: Any) -> sa.Select[Any]:
+def join_answers(query: sa.Select[*tuple[Any, ...]], round_id: str, member_id: Any) -> sa.Select[Any]:
     """Outer-join *query* to the latest sign-off, and its reservation, of the member in column *member_id*."""
     answer = aliased(Signoff)
     latest = (

@@ -13,8 +13,6 @@ STAND_INS = {
     "bin/date": "echo 0",
     "bin/id": "echo 0",
     "bin/dirname": "echo bin",
-    ".venv/bin/python": "",
-    ".venv/python3.14/bin/python": "",
 }
 STAGES = ["test", "check", "editor", "browser", "application", "letters", "rest"]
 
@@ -29,7 +27,7 @@ def run_ci(tmp_path):
         path.chmod(0o755)
 
     def run(*stages, failing=""):
-        env = {"PATH": tmp_path / "bin", "HOME": tmp_path, "PYTHON": "python3", "FAILING": failing}
+        env = {"PATH": tmp_path / "bin", "HOME": tmp_path, "FAILING": failing}
         command = ["/bin/sh", ROOT / ".ci" / "run", *stages]
         return subprocess.run(command, cwd=tmp_path, env=env, capture_output=True, text=True, check=False)
 
@@ -44,7 +42,7 @@ def test_every_test_belongs_to_one_stage_of_its_tier(run_ci):
     result = run_ci()
     assert (result.returncode, list_started(result)) == (0, STAGES)
     assert re.search(r"(?m)^make test .*ARGS=--durations=10$", result.stdout)
-    *named, rest = re.findall(r"make test-integration .*-m 'integration or rendering'(.*)", result.stdout)
+    *named, rest = re.findall(r"make test-integration .*--durations=10(.*)", result.stdout)
     folders = " ".join(named).split()
     assert rest.split() == [f"--ignore={folder}" for folder in folders]
     assert len(set(folders)) == len(folders)

@@ -26,8 +26,6 @@ from tests.lib.pdf.poppler import extract_pdf_pages, extract_pdf_text, strip_whi
 from tests.support.upgrade.documents import read_receipt
 from tests.upgrade.conftest import BASELINES, run_command
 
-pytestmark = pytest.mark.rendering
-
 RECEIPT_KINDS = {
     "cbf6230": ("approve", "reservation", "abstain", "decline", "withdraw", "recorded"),
     "8d64eb5a": ("approve", "abstain", "unnamed"),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Mapping
-from typing import Any, Final, cast
+from typing import Any, Final
 
 from authlib.integrations.flask_oauth2 import AuthorizationServer
 from authlib.oauth2 import OAuth2Error
@@ -17,13 +17,13 @@ from portal.api.auth import tokens
 from portal.api.models import TokenKind
 from portal.web.context import current_actor
 
-_AUTH_METHODS: Final = ("client_secret_basic", "client_secret_post")
+_AUTH_METHODS: Final = ["client_secret_basic", "client_secret_post"]
 
 # At DEBUG level, Authlib logs every token that it issues.
 logging.getLogger(ClientCredentialsGrant.__module__).setLevel(logging.INFO)
 
 
-class _Grant(ClientCredentialsGrant):  # type: ignore[misc]  # authlib ships no types
+class _Grant(ClientCredentialsGrant):
     TOKEN_ENDPOINT_AUTH_METHODS = _AUTH_METHODS
 
 
@@ -77,4 +77,4 @@ def create_token_response() -> Response:
         response = server.handle_error_response(None, error)
     except ValueError:  # Authlib raises this for non-UTF-8 credentials and malformed grant types.
         response = server.handle_error_response(None, InvalidRequestError())
-    return cast("Response", response)
+    return response

@@ -1,7 +1,7 @@
 """API operations that follow an issued letter: deliveries, responses, demands and members' inquiries."""
 
 from datetime import date, datetime
-from typing import Annotated
+from typing import Annotated, Any
 from zoneinfo import ZoneInfo
 
 from pydantic import Field
@@ -301,7 +301,10 @@ def record_delivery(
 ) -> Delivery:
     """Record in one step that the letter was sent outside the portal. Returns 409 until it is sealed."""
     require_permission(act, Permission.delivery_record)  # Check before storing the file.
-    values = body.model_dump() | {"at": body.at or act.at, "slip": _store_attachment(body.slip, house)}
+    values: dict[str, Any] = body.model_dump() | {
+        "at": body.at or act.at,
+        "slip": _store_attachment(body.slip, house),
+    }
     sent = dto.ManualDelivery(**values)
     return Delivery.of(correspondence.record_delivery(session, act, issue_id=issue_id, sent=sent))
 
@@ -329,7 +332,7 @@ def dispatch_delivery(
 ) -> Delivery:
     """Mark a delivery as dispatched. Returns 409 unless its state is prepared."""
     require_permission(act, Permission.delivery_record)  # Check before storing the file.
-    values = body.model_dump() | {"slip": _store_attachment(body.slip, house)}
+    values: dict[str, Any] = body.model_dump() | {"slip": _store_attachment(body.slip, house)}
     return Delivery.of(correspondence.dispatch_delivery(session, act, delivery_id=delivery_id, **values))
 
 
@@ -385,7 +388,10 @@ def record_response(
     assessed = {item.demand: item.assessment for item in body.assessed}
     if len(assessed) < len(body.assessed):
         raise ValidationError([FieldError("assessed", msg("Specify only one outcome for each demand."))])
-    values = body.model_dump() | {"assessed": assessed, "file": _store_attachment(body.file, house)}
+    values: dict[str, Any] = body.model_dump() | {
+        "assessed": assessed,
+        "file": _store_attachment(body.file, house),
+    }
     return LetterResponse.of(correspondence.record_response(session, act, issue_id=issue_id, **values))
 
 

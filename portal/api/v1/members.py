@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import astuple, replace
 from datetime import date, datetime
-from typing import Annotated, Literal, NamedTuple
+from typing import Annotated, Any, Literal, NamedTuple
 
 from pydantic import Field
 from pydantic.json_schema import SkipJsonSchema
@@ -106,7 +106,7 @@ class MemberEntry(RequestModel):
 
     def row(self, default_country: str = "JP") -> MemberRow:
         """Convert the entry to a registry row."""
-        cells = {
+        cells: dict[str, Any] = {
             "slug": self.code,
             "name_en": self.names.en,
             "name_ja": self.names.ja,

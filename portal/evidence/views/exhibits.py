@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Final
+from typing import Any, Final
 
 from flask import Blueprint, render_template, request, send_file
 from flask.typing import ResponseReturnValue
@@ -296,7 +296,7 @@ class BulkExhibitRow:
         expected = self.described
         number, sha256 = (expected.number, expected.sha256) if expected else (None, None)
         try:
-            values = self.form.read_exhibit(sha256) | {"number": number}
+            values: dict[str, Any] = self.form.read_exhibit(sha256) | {"number": number}
             return db.run(
                 service.add_exhibit, act, campaign_id=campaign_id, files=get_exhibit_store(), **values
             ).number

@@ -272,7 +272,7 @@ def verify_id_token(
     at_hash = claims.get("at_hash")
     if at_hash is not None:
         expected_hash = create_half_hash(access_token, header["alg"])
-        if not compare_digest(expected_hash, at_hash.encode()):
+        if expected_hash is None or not compare_digest(expected_hash, at_hash.encode()):
             raise OidcError("at-hash")
     return claims
 

@@ -57,5 +57,5 @@ def load_record(session: Session, issue: Issue) -> Any:
 
 
 @db.batched_query("id")
-def _query_records() -> sa.Select[Any]:
+def _query_records() -> sa.Select[*tuple[Any, ...]]:
     return sa.select(Issue.id, Issue.record)

@@ -70,7 +70,7 @@ def _select_seats(*conditions: sa.ColumnElement[bool]) -> sa.Select[Any]:
     """
     person, verifier = people_subquery("seated"), people_subquery("verifier")
     verified, pending = aliased(Authority), aliased(Authority)
-    columns = (
+    columns: tuple[Any, ...] = (
         Seat,
         person.c.name,
         person.c.email,

@@ -12,6 +12,7 @@ from typing import Final
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
+from flask_babel.speaklater import LazyString
 from flask_wtf.file import FileField
 from wtforms import EmailField, HiddenField, StringField
 from wtforms.validators import InputRequired
@@ -45,7 +46,7 @@ _MAX_FORM_BYTES: Final = 3 * MAX_LOGO_BYTES
 _View = Callable[[str], ResponseReturnValue]
 
 
-def _text_field(label: str, autocomplete: str) -> StringField:
+def _text_field(label: LazyString, autocomplete: str) -> StringField:
     attributes = {"autocomplete": autocomplete, "maxlength": requests.MAX_TEXT}
     return StringField(label, validators=[InputRequired()], render_kw=attributes)
 

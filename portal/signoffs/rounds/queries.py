@@ -112,7 +112,7 @@ def list_reopenings(session: Session, view: RoundView) -> Sequence[Reopening]:
 
 
 @db.batched_query("round_id")
-def _query_names(member_ids: tuple[str, ...]) -> sa.Select[Any]:
+def _query_names(member_ids: tuple[str, ...]) -> sa.Select[*tuple[Any, ...]]:
     query = sa.select(RollEntry.round_id, RollEntry.member_id, RollEntry.names)
     return query.where(RollEntry.member_id.in_(member_ids))
 

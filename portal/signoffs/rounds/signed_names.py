@@ -73,6 +73,6 @@ def get_signed_roll(session: Session, round_id: str, *, supporters: bool = False
 
 
 @db.batched_query("round_id")
-def _query_signed_names() -> sa.Select[Any]:
+def _query_signed_names() -> sa.Select[*tuple[Any, ...]]:
     query = sa.select(SignedName.round_id, SignedName.member_id, SignedName.spelling, SignedName.evidence)
     return query.order_by(SignedName.number)

@@ -11,8 +11,6 @@ from tests.drafting.letters import ENGLISH, JAPANESE, import_document
 from tests.lib.pdf.examples import make_sample_letter, make_schedule_csv
 from tests.support.letters.digests import document_digest
 
-pytestmark = pytest.mark.rendering
-
 
 @pytest.mark.parametrize(
     ("options", "digest"),

@@ -96,7 +96,6 @@ def test_letter_compressed_by_another_zlib_is_genuine(monkeypatch):
     assert verify(seal(unsealed), *project()).genuine
 
 
-@pytest.mark.rendering
 @pytest.mark.parametrize(("language", "digest"), [("en", "f997d7e95960a2f2"), ("ja", "9521714404907b1e")])
 def test_output_is_pinned(language, digest):
     """Once layout 8 is released, a change to these digests makes genuine letters look forged."""

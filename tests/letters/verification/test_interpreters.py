@@ -33,7 +33,6 @@ from tests.letters.seal_examples import AT, get_test_sealer
 from tests.lib.pdf.examples import make_sample_letter
 from tests.support.verification import verify_bytes
 
-pytestmark = pytest.mark.rendering
 compress = zlib.compress
 
 

@@ -67,7 +67,6 @@ def issue_letter(layout):
     return edition, make_log_proofs([make_issue_entry({EditionKind.public: edition})])[0]
 
 
-@pytest.mark.rendering
 @pytest.mark.parametrize(
     ("specimens", "numbers"), [(LETTERS, LETTER_LAYOUTS), (RECEIPTS, LAYOUTS)], ids=["letters", "receipts"]
 )
