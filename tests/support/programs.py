@@ -109,7 +109,7 @@ GO_PATH = os.environ.get("GOPATH", "/usr/share/gocode")
 NPM = ProgramRequirement(
     "axe-core and Lighthouse",
     "accessibility and page speed checks",
-    "apt install nodejs npm, then: make browser-tools",
+    "Node.js 26 or newer from nodejs.org, then: make browser-tools",
     "brew install node, then: make browser-tools",
 )
 NPM_FOLDER = Path(__file__).parents[1] / "browser" / "node_modules"
