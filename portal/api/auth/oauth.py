@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from authlib.integrations.flask_oauth2 import AuthorizationServer
 from authlib.oauth2 import OAuth2Error
-from authlib.oauth2.rfc6749 import ClientCredentialsGrant, InvalidRequestError
+from authlib.oauth2.rfc6749 import ClientCredentialsGrant
 from authlib.oauth2.rfc6750 import BearerTokenGenerator
 from flask import Response
 
@@ -75,6 +75,4 @@ def create_token_response() -> Response:
         response = server.create_token_response()
     except OAuth2Error as error:  # Raised for plain HTTP.
         response = server.handle_error_response(None, error)
-    except ValueError:  # Authlib raises this for non-UTF-8 credentials and malformed grant types.
-        response = server.handle_error_response(None, InvalidRequestError())
     return response

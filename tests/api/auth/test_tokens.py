@@ -225,7 +225,7 @@ def test_oauth_endpoint_rejects_bad_credentials_scopes_and_grant_types(portal):
     for grant in ("password", "authorization_code", "refresh_token", '"連署'):
         assert request_access_token(portal, created.id, created.secret, grant_type=grant).status_code == 400
     malformed = {"headers": {"Authorization": "Basic //4="}, "data": {"grant_type": "client_credentials"}}
-    assert portal.test_client().post("/api/oauth/token", **malformed).status_code == 400
+    assert portal.test_client().post("/api/oauth/token", **malformed).status_code == 401
     assert create_api_client(portal, created.secret).get(MEMBERS).status_code == 401
 
 
