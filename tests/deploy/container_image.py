@@ -1,8 +1,8 @@
 """Build deploy/Containerfile with Buildah, over the real base images or local stand-ins (docs/testing.md).
 
 If pulling the two base images fails, or with ``PULL_IMAGES=no``, stand-ins are built with debootstrap and the
-host's Caddy, Debian mirror and CA certificates. The output says which were used. The first build downloads
-packages from Debian and PyPI, takes about ten minutes on two busy cores, and caches 2 GB in
+host's Python, Caddy, Debian mirror and CA certificates. The output says which were used. The first build
+downloads packages from Debian and PyPI, takes about ten minutes on two busy cores, and caches 2 GB in
 ``~/.cache/rensho/container``. Delete that folder to start again.
 """
 
@@ -10,6 +10,7 @@ import os
 import shutil
 import ssl
 import subprocess
+import sys
 from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -22,8 +23,11 @@ from tests.support.programs import require_program
 
 IMAGE = "localhost/rensho"
 PLATFORM_IMAGE = f"{IMAGE}-platform"
-_SUITE = "bookworm"
-_DEBIAN = f"docker.io/library/debian:{_SUITE}-slim"
+PYTHON_IMAGE = "docker.io/library/python:3.15-slim"
+_SUITE = "trixie"
+"""The Debian release under `PYTHON_IMAGE`."""
+_PACKAGES = ("ca-certificates", "libffi8", "libsqlite3-0", "netbase", "tzdata")
+"""What Rensho needs of the packages that `PYTHON_IMAGE` adds to Debian."""
 _CADDY = "docker.io/library/caddy:2"
 _CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "rensho" / "container"
 
@@ -73,12 +77,12 @@ def prepare_base_images() -> tuple[ImageStore, str]:
     if pull == "yes":
         store = _open_store("pulled")
         command = ("pull", "--quiet", "--policy=always")
-        reason = store.find_error(*command, _DEBIAN) or store.find_error(*command, _CADDY)
+        reason = store.find_error(*command, PYTHON_IMAGE) or store.find_error(*command, _CADDY)
         if reason is None:
-            return store, f"pulled {_DEBIAN} and {_CADDY}"
+            return store, f"pulled {PYTHON_IMAGE} and {_CADDY}"
 
     store = _open_store("stand-ins")
-    for name, fill_root in ((_CADDY, _copy_caddy), (_DEBIAN, _bootstrap_debian)):
+    for name, fill_root in ((_CADDY, _copy_caddy), (PYTHON_IMAGE, _bootstrap_python)):
         if store.find_error("inspect", "--type=image", name):
             with TemporaryDirectory(dir=store.folder) as folder:
                 root = Path(folder) / "root"
@@ -95,7 +99,7 @@ def read_blueprint() -> tuple[dict, dict[str, str]]:
 
 def build_image(store: ImageStore) -> None:
     """Build `IMAGE` and `PLATFORM_IMAGE`, reusing unchanged layers. Skips if containers cannot run here."""
-    probe = store.run("from", "--pull-never", _DEBIAN)
+    probe = store.run("from", "--pull-never", PYTHON_IMAGE)
     error = store.find_error("run", "--isolation=chroot", probe, "/bin/true")
     store.run("rm", probe)
     if error:
@@ -138,16 +142,33 @@ def _copy_caddy(root: Path) -> None:
     shutil.copy(require_program("caddy"), root / "usr/bin/caddy")
 
 
+def _bootstrap_python(root: Path) -> None:
+    """Install Debian and a copy of the running Python, with pip as its only package, in /usr/local."""
+    source = Path(sys.base_prefix).resolve()
+    if source == Path("/usr"):
+        pytest.skip("The container is untested: the stand-in needs a Python outside /usr, such as uv's.")
+    _bootstrap_debian(root)
+    # A folder of its own keeps the libraries that Python bundles from replacing Debian's.
+    prefix = Path("usr/local/python")
+    ignore = shutil.ignore_patterns("site-packages", "EXTERNALLY-MANAGED")
+    shutil.copytree(source, root / prefix, symlinks=True, ignore=ignore)
+    for name in ("python", "python3"):
+        (root / "usr/local/bin" / name).symlink_to("/" / prefix / "bin/python3")
+    run_program("chroot", root, "/usr/local/bin/python", "-I", "-m", "ensurepip")
+
+
 def _bootstrap_debian(root: Path) -> None:
     """Install a minimal Debian from the host's mirror, if it has one, with the host's CA certificates."""
     _require_package("debootstrap")
     mirrors = []
     if shutil.which("apt-get"):
         mirrors = run_program("apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian").split()
-    run_program("debootstrap", "--variant=minbase", _SUITE, root, *mirrors[:1])
+    include = f"--include={','.join(_PACKAGES)}"
+    run_program("debootstrap", "--variant=minbase", include, _SUITE, root, *mirrors[:1])
     for package in root.glob("var/cache/apt/archives/*.deb"):
         package.unlink()
     if bundle := ssl.get_default_verify_paths().cafile:
         certificates = root / "usr/local/share/ca-certificates"
         certificates.mkdir(parents=True, exist_ok=True)
         shutil.copy(bundle, certificates / "host.crt")
+        run_program("chroot", root, "/usr/sbin/update-ca-certificates")

@@ -11,7 +11,7 @@ import yaml
 from portal.config.environment import from_environment
 from portal.config.settings import ROOT
 from portal.config.unknown import SETTING_NAMES, TOOL_VARIABLES, warn_about_unknown_settings
-from tests.deploy.container_image import read_blueprint
+from tests.deploy.container_image import PYTHON_IMAGE, read_blueprint
 from tests.support.deploy.containerfile import DEPLOY, read_deploy_file, read_instructions
 
 VARIABLE_NAMES = SETTING_NAMES | {"DATABASE_URL", "PORT"}
@@ -72,6 +72,13 @@ def test_render_blueprint_matches_the_image_and_holds_no_address_or_secret(tmp_p
     settings = from_environment(env | {"RENSHO_DATA": str(tmp_path)})
     assert settings.trusted_proxies == 3
     assert settings.backup_dir.is_relative_to(image["VOLUME"])
+
+
+def test_both_stages_of_the_image_use_the_python_release_that_the_project_targets():
+    bases = [rest.split()[0] for name, rest in read_instructions("Containerfile") if name == "FROM"]
+    version = (ROOT / ".python-version").read_text("utf-8").strip()
+    assert bases == [PYTHON_IMAGE, PYTHON_IMAGE]
+    assert PYTHON_IMAGE.endswith(f":{version}-slim")
 
 
 def test_container_image_runs_unprivileged_and_includes_only_listed_files():
