@@ -247,6 +247,7 @@ def _select_rows(positions: sa.FromClause) -> sa.Executable:
         SubmittedWork,
         (SubmittedWork.submission_id == positions.c.submission_id)
         & (SubmittedWork.number == positions.c.number),
+        isouter=True,  # Every position has a work, but with an inner join SQLite may scan all works.
     )
 
 
