@@ -294,7 +294,7 @@ def test_sandbox_limits_contain_workbook_that_evades_size_check(monkeypatch):
         workbook_reader.SANDBOX_BOOTSTRAP.replace("from sandbox.main import main;", bootstrap),
     )
     with pytest.raises(ReadError, match="too large to read"):
-        read_works_file(build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("XFD1048576", "x")}</row>'))
+        read_works_file(build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("CQ1048576", "x")}</row>'))
 
 
 @pytest.mark.parametrize(

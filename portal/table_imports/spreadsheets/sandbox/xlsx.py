@@ -71,11 +71,13 @@ def read_xlsx(parts: dict[str, ZipPart], wanted: str) -> None:
     package = io.BytesIO(_build_package(sheets, shared_parts, since_1904=book.since_1904))
     try:
         with calamine.CalamineWorkbook.from_filelike(package) as workbook:
-            loaded = workbook.get_sheet_by_index(0)
+            loaded = workbook.get_sheet_by_index(0, load_merged_cells=True)
             write_rows(loaded, iter_rows(loaded), epoch, scanner.layout, output)
             for index, other in enumerate(other_sheets, start=1):
                 with suppress(calamine.CalamineError):  # Damage in another sheet does not affect this one.
-                    output.add_summary(other, iter_text_rows(workbook.get_sheet_by_index(index)))
+                    output.add_summary(
+                        other, iter_text_rows(workbook.get_sheet_by_index(index, load_merged_cells=True))
+                    )
     except (calamine.CalamineError, ValueError, OSError) as error:
         raise WorkbookRejectedError("damaged") from error
     output.finish()

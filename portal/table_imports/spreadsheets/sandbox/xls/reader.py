@@ -50,7 +50,12 @@ def read_xls(data: bytes, wanted: str) -> None:
             samples = {}
             for index, metadata in enumerate(workbook.sheets_metadata):
                 if metadata.visible == calamine.SheetVisibleEnum.Visible:
-                    rows = list(islice(iter_text_rows(workbook.get_sheet_by_index(index)), SAMPLE_ROWS))
+                    rows = list(
+                        islice(
+                            iter_text_rows(workbook.get_sheet_by_index(index, load_merged_cells=True)),
+                            SAMPLE_ROWS,
+                        )
+                    )
                     if rows:
                         samples[metadata.name] = rows
             widths = [(name, max(sum(map(bool, row)) for row in rows)) for name, rows in samples.items()]
@@ -61,7 +66,7 @@ def read_xls(data: bytes, wanted: str) -> None:
             output = TableOutput("xls", name, list(samples), budget, active=active, layout=scanned.layout)
             for other in samples.keys() - {name}:
                 output.add_summary(other, samples[other])
-            sheet = workbook.get_sheet_by_name(name)
+            sheet = workbook.get_sheet_by_name(name, load_merged_cells=True)
             left = sheet.start[1] if sheet.start else 0
             write_rows(sheet, scanned.patch(iter_rows(sheet), left), book.epoch, scanned.layout, output)
     except (calamine.CalamineError, struct.error, IndexError, ValueError, OSError) as error:
