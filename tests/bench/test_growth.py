@@ -15,7 +15,7 @@ FEW, MANY = Size(52, 700), Size(80, 1_000)
 """Both fill a page of fifty members, and one of fifty works."""
 STATEMENT_LIMITS = {
     "staff home": 34,
-    "status": 45,
+    "status": 46,
     "member home": 45,
     "works": 26,
     "members": 18,

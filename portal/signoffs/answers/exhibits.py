@@ -66,13 +66,16 @@ def list_letter_exhibits(
     is_identified = has_confirmed_identity(session, act, campaign_id) and not _has_left(
         session, act, campaign_id
     )
-    is_standard = campaigns.get_campaign_assurance(session, campaign_id) is Assurance.standard
+    is_standard_link = (
+        not (is_identified and act.roles)
+        and campaigns.get_campaign_assurance(session, campaign_id) is Assurance.standard
+    )
     views = {view.number: view for view in evidence.load_exhibits(session, campaign_id, include_removed=True)}
     current = {view.number for view in evidence.load_exhibits(session, campaign_id)}
     listed = []
     for printed in frame["exhibits"]:
         view, is_removed = views[printed["number"]], printed["number"] not in current
-        is_public = is_standard and not (view.addressee_only or printed.get("addressee_only"))
+        is_public = is_standard_link and not (view.addressee_only or printed.get("addressee_only"))
         is_described = (
             (is_identified or is_public)
             and evidence.is_shared(session, act, view)

@@ -19,7 +19,7 @@ from portal.signoffs.signed_works.missing_titles import find_missing_titles
 from portal.works.dto import SubmissionView
 from portal.works.lists.service import list_waiting_member_ids, map_change_times
 from portal.works.models import ListState
-from portal.works.submissions.latest import get_latest_submissions, get_latest_submissions_for, mark_reopened
+from portal.works.submissions.latest import get_latest_submissions_for, mark_reopened
 from portal.works.submissions.removal import is_covered
 
 
@@ -63,8 +63,7 @@ def map_unsigned_changes(session: Session, view: RoundView, at: datetime) -> dic
     if not (view.accepts_answers(at) and has_schedule(view.frame)):
         return {}
     answers = tally.current_signoffs(session, view.id, at)
-    submissions = get_latest_submissions(session, view.campaign_id)
-    if not (unsigned := find_unsigned_lists(session, view, answers.values(), submissions)):
+    if not (unsigned := find_unsigned_lists(session, view, answers.values())):
         return {}
     times = map_change_times(session, view.campaign_id)
     return {key: max(answers[key].at, times.get(key, view.opened_at)) for key in unsigned}
