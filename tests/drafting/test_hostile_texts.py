@@ -104,7 +104,7 @@ def submit_in_editor(app: Flask, scenario: SignoffScenario, document: Document, 
 def read_html_text(app: Flask, scenario: SignoffScenario, document: Document) -> str:
     """Return the letter's text on the signing page, after checking that it has only allowed elements."""
     with pytest.MonkeyPatch.context() as patch:  # Readiness checks would reject this letter.
-        patch.setattr("portal.signoffs.rounds.readiness.allows_opening", lambda _items: True)
+        patch.setattr("portal.signoffs.rounds.opening.allows_opening", lambda _items: True)
         scenario.open()
     response = client_of(app, scenario.signatories[scenario.member_ids[0]]).get(
         f"/rounds/{scenario.round.id}/sign"

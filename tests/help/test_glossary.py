@@ -7,6 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.campaigns.participation import answer_invitation
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
@@ -15,6 +16,7 @@ from tests.application.rows import insert
 from tests.application.small_app import client_with_new_seat, submit
 from tests.conftest import make_actor
 from tests.support.association import create_association
+from tests.support.stubs import replace_function
 from tests.works.sample_lists import AT, make_works_scenario
 
 
@@ -97,7 +99,7 @@ def test_validation_error_page_shows_japanese_field_label(app, monkeypatch):
     def reject(*_args, **_kw):
         raise ValidationError([FieldError("reason", msg("Please fill this in."))])
 
-    monkeypatch.setattr("portal.campaigns.service.answer_invitation", reject)
+    replace_function(monkeypatch, answer_invitation, reject)
     url = f"/campaigns/{scenario.campaign_id}"
     text = read_alert_text(submit(client, f"{url}/answer", on=url, answer="join"))
     assert "理由" in text

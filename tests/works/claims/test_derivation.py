@@ -7,6 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.campaigns.participation import list_participants
 from portal.core.ids import new_id
 from portal.works.claim_rules import NOT_OURS, ClaimAnswer
 from portal.works.claims import decisions, derivation, open_count, service
@@ -62,9 +63,7 @@ def random_work(rng):
 
 def derive_from_whole_campaign(session, campaign_id, member_id, submission_id=None, **_options):
     """Reference for `derive_member_claims`: find the current lists independently and derive all claims."""
-    joined = {
-        p.member_id for p in service.campaigns.list_participants(session, campaign_id) if p.state == "joined"
-    }
+    joined = {p.member_id for p in list_participants(session, campaign_id) if p.state == "joined"}
     current = {
         key: submission.id
         for key, submission in get_latest_submissions(session, campaign_id).items()

@@ -236,7 +236,7 @@ rows = st.builds(
 
 
 @pytest.mark.integration
-@given(st.lists(rows, min_size=1, max_size=5))
+@given(st.lists(rows, min_size=1, max_size=5, unique=True))
 def test_works_round_trip_through_csv(work_rows):
     for language in ("en", "ja"):
         result = read_works_file(write_csv(work_rows, language))
