@@ -183,8 +183,8 @@ def show_vote_opening(director: Director) -> None:
         walker.page.locator("details:has(.parts) > summary").click()
         assert walker.page.locator("[name=part_1]").input_value() == "date"
         walker.page.goto(director.site.url + path)
-        walker.page.locator("main details:has([name=customize]) > summary").first.click()
-        check_navigation(walker, walker.page.locator("main [name=customize]").click, f"{path} custom rule")
+        walker.page.locator("details:has(#conditions)").evaluate("details => details.open = true")
+        check_navigation(walker, walker.page.locator("#conditions > .actions button").click, f"{path} rule")
 
     director.run_as("sakura", scene)
 
