@@ -395,7 +395,7 @@ def view_works_in_japanese(shota: Person) -> None:
 
 
 def sign_letter_in_japanese(shota: Person) -> None:
-    shota.clicks("Letter")
+    shota.clicks("Back to letter")
     shota.sees("銀河ほたる動画株式会社", "Review and sign")
     shota.chooses("Name us to the recipients only")
     shota.accepts_missing_works()
