@@ -182,6 +182,7 @@ def countersign(coalition: Coalition, vote: str, label: str) -> None:
 def issue_follow_up(coalition: Coalition, draft: str) -> Path:
     """Return the public PDF. Approvals skip the browser, which the supplement has already covered."""
     coalition.staff.opens(f"{draft}/review")
+    coalition.staff.enters_password()
     coalition.staff.clicks("Send for signature")
     vote = coalition.staff.page.url
     for act in _signatories():

@@ -8,6 +8,7 @@ from click.testing import CliRunner
 from portal.cli.rehearsal import rehearse
 from portal.core.errors import ValidationError
 from portal.core.i18n.categories import is_industry_category
+from portal.document.blocks import HEAD_KINDS
 from portal.document.inline import join_text, parse_inline
 from portal.lib.pdf.uploads.service import CleanedPdf
 from portal.members import names
@@ -90,6 +91,9 @@ def test_letter_imported_from_word_is_sealed_with_every_word_in_order(tmp_path, 
     printed = strip_whitespace(extract_pdf_text(pdf, "-raw"))
     position = printed.index(strip_whitespace(document.subject[document.prevails]))
     for block in document.iter_blocks(document.prevails):
+        if block.kind in HEAD_KINDS:  # These are printed above the subject.
+            assert strip_whitespace(block.text) in printed[:position]
+            continue
         for run in parse_inline(block.text):
             position = printed.index(strip_whitespace(run.text), position)
             assert strip_whitespace(join_text(run.note or ())) in printed
