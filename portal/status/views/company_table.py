@@ -91,6 +91,10 @@ class CompanyTable:
         # longer counts.
         return member_id in deferrals and not (row.late_round and deferrals[member_id])
 
+    @property
+    def may_correct(self) -> bool:
+        return self.act.may(Permission.member_edit)
+
     def build_action_urls(self, row: CompanyRow) -> dict[str, str | None]:
         """Return the URL of each of a row's actions, or None if it does not apply."""
         urls: dict[str, str | None] = dict.fromkeys(

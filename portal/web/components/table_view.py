@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import Any
 
 from flask import has_request_context, request, url_for
@@ -63,7 +64,7 @@ class TableListing:
         """Return the URL of page *number*."""
         return self.build_url(replace(self.wanted, page=number))
 
-    @property
+    @cached_property
     def current_url(self) -> str:
         """The URL of this page, with its filters. It opens at the top, where messages are shown."""
         return replace(self, anchor=None).to_page(self.page)
