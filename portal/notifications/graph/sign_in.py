@@ -13,8 +13,8 @@ from http.client import HTTPException
 from typing import Final
 from urllib.parse import quote, unquote
 
-from authlib.oauth2.rfc6749.parameters import prepare_grant_uri, prepare_token_request
-from authlib.oauth2.rfc7636 import create_s256_code_challenge
+lazy from authlib.oauth2.rfc6749.parameters import prepare_grant_uri, prepare_token_request
+lazy from authlib.oauth2.rfc7636 import create_s256_code_challenge
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib import http_client
