@@ -125,8 +125,8 @@ def test_language_switcher_lists_added_languages_by_native_name(rendered: dict) 
 def test_added_language_uses_its_own_plural_forms(rendered: dict) -> None:
     forms = {tag: [text.split("·")[0] for text in texts] for tag, texts in rendered["plurals"].items()}
     # The counts are 0, 1, 2, 5, 11 and 100. In the order of the catalogue's header, Arabic has the forms zero,
-    # one, two, few, other and many. Polish has one, few and many.
-    assert forms["ar"] == ["ar0", "ar1", "ar2", "ar3", "ar5", "ar4"]
+    # one, two, few, many and other. Polish has one, few and many.
+    assert forms["ar"] == ["ar0", "ar1", "ar2", "ar3", "ar4", "ar5"]
     assert forms["pl"] == ["pl2", "pl0", "pl1", "pl2", "pl2", "pl2"]
     # The English fallback follows the language's plural rule. In Brazilian Portuguese, 0 is singular.
     assert rendered["plurals"]["pt-BR"][1:] == rendered["plurals"]["en"][1:]

@@ -102,7 +102,7 @@ def test_missing_translations_fail_check_only_if_catalogue_is_declared_complete(
     assert "fr: 0 of" in capsys.readouterr().out
     path = translations.catalogue("fr", tmp_path)
     po = path.read_text(encoding="utf-8")
-    assert "nplurals=2; plural=(n > 1);" in po
+    assert "nplurals=3; plural=(n == 0 || n == 1)" in po
     wrong = po.replace('msgid "Home"\nmsgstr ""', 'msgid "Home"\nmsgstr "Accueil %(name)s"')
     assert wrong != po
     path.write_text(wrong.replace('msgid "Campaigns"\nmsgstr ""', 'msgid "Campaigns"\nmsgstr "Dossiers"'))
