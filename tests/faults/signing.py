@@ -168,6 +168,8 @@ def _create_letter(staff: Browser, number: int) -> str:
 def _save_signers(staff: Browser, letter_id: str) -> str:
     path = f"/drafts/{letter_id}/signers"
     response = staff.post(path, hidden_fields(_require_page(staff.get(path))) | {"lines": SIGNERS})
+    if "listed twice" in response.text:  # They were saved, and the earlier response was lost.
+        return letter_id
     if response.status == 200:  # New companies are shown in the table first.
         response = staff.post(path, hidden_fields(response.text))
     return _read_redirect(response, r"/drafts/(\w+)/review")
