@@ -2,7 +2,7 @@
 
 import zoneinfo
 
-__version__ = "2.0.0"
+__version__ = "3.0.0"
 
 # Read only the pinned tzdata package. The system's zone files, which come first by default, may be old.
 zoneinfo.reset_tzpath([])
