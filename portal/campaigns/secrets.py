@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
-from typing import Any
+from typing import Any, Final, Literal
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -20,7 +20,7 @@ from sqlalchemy.orm import Session
 from portal.campaigns.case_facts import LISTS, OFFERS, TEXTS, TITLES
 from portal.campaigns.choices import list_name_removals, load_choices
 from portal.campaigns.models import Campaign, Participation
-from portal.campaigns.signing_rounds import list_public_exhibits, select_signed_lists
+from portal.campaigns.signing_rounds import list_printed_exhibits, select_signed_lists
 from portal.lib.mentions import Mention, Term, TermIndex
 from portal.lib.title_keys import fold
 from portal.members.aliases import map_aliases
@@ -28,45 +28,69 @@ from portal.members.member_merge import list_company_ids, map_merged_ids
 from portal.members.registry.service import find_association, roll_members
 
 
+@dataclass(frozen=True)
+class Reader:
+    """Who will read a text or file. Use `Reader.member` or one of the constants below."""
+
+    kind: Literal["members", "recipient", "public", "public_pages"]
+    member_id: str | None = None
+
+    @classmethod
+    def member(cls, member_id: str | None) -> Reader:
+        """Return the reader for one company's people, or `MEMBERS` if *member_id* is None."""
+        return cls("members", member_id)
+
+
+MEMBERS: Final = Reader("members")
+"""Any two or more companies of the case."""
+RECIPIENT: Final = Reader("recipient")
+"""Whoever gets the recipient edition."""
+PUBLIC: Final = Reader("public")
+"""Any other outsider who is sent something, such as a supporter or whoever gets the public edition."""
+PUBLIC_PAGES: Final = Reader("public_pages")
+"""Everyone, on the case's public pages. A passage that staff keep for them is kept for all of those pages."""
+
+
 def find_secrets(
     session: Session, campaign_id: str, value: Any, *, is_title: bool = False, is_exhibit: bool = False
 ) -> list[Mention]:
-    """Return the passages of a string or JSON *value* that may reveal a secret. See `SecretSearch`."""
+    """Return the passages of a string or JSON *value* that may reveal a secret to members."""
     return SecretSearch(session, campaign_id, is_exhibit=is_exhibit).find(value, is_title=is_title)
 
 
 @dataclass(frozen=True)
 class SecretSearch:
-    """A search of texts for secrets. It reads the secrets once, so do not keep it across a change.
+    """A search of texts for what is secret from a *reader*. Do not keep it across a change of the secrets.
 
-    *reader_id* is the only company that will read them, if any. A text may repeat the titles and sentences of
-    the letters that were sent for signature or, if it *is_public*, sealed, and of staff's exhibits in a
-    public edition. See also `TermIndex.find` and `list_terms`.
+    A text may repeat the titles and sentences of the sealed letters and of staff's exhibits in the reader's
+    edition. One for members may also repeat the letters that were sent for signature.
+    See also `TermIndex.find` and `list_terms`.
     """
 
     session: Session
     campaign_id: str
-    reader_id: str | None = None
-    is_public: bool = False
+    reader: Reader = MEMBERS
     is_exhibit: bool = False
 
     def find(self, value: Any, *, is_title: bool = False) -> list[Mention]:
         """Return the passages of a string or JSON *value* that may reveal a secret."""
         indexes = self._indexes if value else ()
         found = dict.fromkeys(one for index in indexes for one in index.find(value, is_title=is_title))
-        own_ids = list_company_ids(self.session, self.reader_id) if found and self.reader_id else ()
+        member_id = self.reader.member_id
+        own_ids = list_company_ids(self.session, member_id) if found and member_id else ()
         return [mention for mention in found if mention.term.owner_ids.isdisjoint(own_ids)]
 
     @cached_property
     def _indexes(self) -> list[TermIndex]:
         session, campaign_id = self.session, self.campaign_id
-        secret, public = list_terms(session, campaign_id, is_exhibit=self.is_exhibit)
+        edition = "addressee" if self.reader == RECIPIENT else "public"
+        secret, public = list_terms(session, campaign_id, edition=edition, is_exhibit=self.is_exhibit)
         if not secret:
             return []
-        letters = list_letter_documents(session, campaign_id, sealed_only=self.is_public)
-        letters += quote_exhibits(list_public_exhibits(session, campaign_id))
+        letters = list_letter_documents(session, campaign_id, sealed_only=self.reader.kind != "members")
+        letters += quote_exhibits(list_printed_exhibits(session, campaign_id, edition))
         indexes = [_build_index(secret, public, json.dumps(letters))]
-        if self.is_public and (removed := list_name_removals(session, campaign_id)):
+        if self.reader in {PUBLIC, PUBLIC_PAGES} and (removed := list_name_removals(session, campaign_id)):
             # A removed name leaves public texts even where they quote the letter.
             names = (term for term in secret if not (term.is_title or term.owner_ids.isdisjoint(removed)))
             indexes.append(TermIndex(names, (term for term in public if not term.is_title)))

@@ -23,6 +23,7 @@ from portal.campaigns.recipients import (
     normalize_addressee,
     remove_carried_over,
 )
+from portal.campaigns.secrets import MEMBERS
 from portal.campaigns.sharing import require_shareable
 from portal.campaigns.signing_rounds import has_live_round
 from portal.campaigns.works_setting import check_setting_can_change
@@ -194,7 +195,7 @@ def update_campaign(
         _store_options(session, row, _to_stored_options(letter_options, _get_issuers(row)))
     row.strict = row.strict if strict is None else strict
     for language, text in sorted(summary.items() - row.summary.items()):
-        require_shareable(session, campaign_id, f"summary_{language}", text, act=act)
+        require_shareable(session, act, campaign_id, MEMBERS, {f"summary_{language}": text})
     row.title, row.addressee, row.summary = dict(title), dict(addressee), dict(summary)
     row.order_rule, row.search_key = order_rule, _build_search_key(title, addressee)
     log.append(session, act, "campaigns:campaign:edited", row.id, {"content": _digest_content(row)})

@@ -1,12 +1,14 @@
-"""Ask staff before they share a text that may mention a secret, and record the texts that stay hidden.
+"""Check what staff send or share for secrets, and record the texts that stay hidden.
 
-`portal.campaigns.secrets` decides what is secret. A text is hidden under a key: the ID of a response,
-delivery or inquiry, or else the text itself. Apart from `is_publishable`, reading searches nothing.
+Every route calls `require_shareable`. `portal.campaigns.secrets` decides what is secret from which reader.
+A text is hidden under a key: the ID of a response, delivery or inquiry, or else the text itself.
+Apart from `is_publishable`, reading searches nothing.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
 
@@ -16,107 +18,132 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns.models import HiddenText
-from portal.campaigns.secrets import SecretSearch, find_secrets, list_terms
+from portal.campaigns.secrets import (
+    MEMBERS,
+    PUBLIC_PAGES,
+    RECIPIENT,
+    Reader,
+    SecretSearch,
+    find_secrets,
+    list_terms,
+)
 from portal.core.actor import Actor
 from portal.core.digest import digest_of, hash_token
 from portal.core.errors import PassageError, UnconfirmedPassagesError, ValidationError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
 from portal.jobs.queue import enqueue_job
 from portal.lib.mentions import Mention, TermIndex
 from portal.members.registry.service import roll_members
 
-PUBLIC: Final = "\0public"
-"""The scope of a passage that staff kept for everyone outside the association."""
 EVERY_TEXT: Final = "\0all"
 """The key that hides all of a case's texts, until `correspondence.text_upgrade` has checked them."""
 MENTIONS_JOB: Final = "campaigns.report_mentions"
 _KEPT: Final = "campaigns:passage:kept"
+_SCOPES: Final = {"members": "", "recipient": "\0recipient ", "public": "\0sent ", "public_pages": "\0public"}
+"""Prefixes the scope of what staff kept for each kind of reader. The log depends on these values."""
 _EXHIBIT: Final = "\0exhibit "
 """Prefixes the scope of an exhibit's text that staff shared."""
 
 
-def check_texts(
+@dataclass(frozen=True)
+class SharedFile:
+    """A file's ``name`` and the ``text`` of its pages, if it has any. ``field`` is where staff chose it."""
+
+    field: str
+    name: str
+    text: str | None = None
+
+
+def require_shareable(
     session: Session,
+    act: Actor | None,
     campaign_id: str,
-    fields: Mapping[str, Any],
-    reader_id: str | None,
-    scope: str | None,
+    reader: Reader,
+    texts: Mapping[str, Any],
+    files: Iterable[SharedFile] = (),
+) -> None:
+    """Check everything that staff send to a *reader* or share with it, and log the passages that they kept.
+
+    *texts* maps each field's name to a string or JSON value. Leave out the files that the reader's edition
+    prints. If a passage that may be a secret was not kept, raise `UnconfirmedPassagesError` for a page, and
+    `ValidationError` for a program. Both reveal the secret, so pass only what staff wrote or uploaded.
+    """
+    search = SecretSearch(session, campaign_id, reader)
+    values = [*texts.items(), *((file.field, f"{file.name}\n{file.text or ''}") for file in files)]
+    found = [(value, problem) for field, value in values for problem in _find_problems(search, field, value)]
+    _require_kept(search, act, found)
+    if act and reader == MEMBERS:  # An earlier text with the same words may be hidden.
+        unhide(session, campaign_id, [text.strip() for text in list_strings(texts)])
+
+
+def list_stored_problems(
+    session: Session, campaign_id: str, reader: Reader, text: str, *, is_title: bool, include_kept: bool
+) -> list[PassageError]:
+    """Return the passages of a stored *text* that staff have to keep. It *is_title* if it names a work."""
+    search = SecretSearch(session, campaign_id, reader)
+    return _find_problems(search, "", text, is_title=is_title, is_stored=True, include_kept=include_kept)
+
+
+def keep_stored_text(
+    session: Session, act: Actor, campaign_id: str, reader: Reader, text: str, *, is_title: bool
+) -> None:
+    """Apply `require_shareable` to a stored *text*, without asking again about what was kept in it."""
+    search = SecretSearch(session, campaign_id, reader)
+    problems = _find_problems(search, "", text, is_title=is_title, is_stored=True)
+    _require_kept(search, act, [(text, problem) for problem in problems])
+
+
+def _find_problems(
+    search: SecretSearch,
+    field: str,
+    value: Any,
     *,
     is_title: bool = False,
-    is_public: bool = False,
+    is_stored: bool = False,
+    include_kept: bool = False,
 ) -> list[PassageError]:
-    """Return an error for each passage of the *fields* that may be a secret from *reader_id*, or from anyone.
-
-    Passages that staff kept earlier in *scope*, which is `PUBLIC` or a stored text, are left out.
-    Set *is_title* if the fields hold the title of a work, and *is_public* if they go to outsiders only once,
-    so that keeping a passage must not apply to the `PUBLIC` texts.
-    """
-    is_public = is_public or scope == PUBLIC
-    search = SecretSearch(session, campaign_id, reader_id, is_public=is_public)
+    """Return an error for each passage to ask about. Earlier answers count for stored and public texts."""
+    session, reader = search.session, search.reader
+    remembers = (is_stored or reader == PUBLIC_PAGES) and not include_kept
+    scope = _get_scope(reader, value) if remembers else None
     return [
         PassageError(
             field,
-            msg("%(name)s cannot be named publicly. Remove the name.", name=mention.term.text)
-            if is_public
-            else msg("%(name)s cannot be named to other companies. Remove the name.", name=mention.term.text),
+            _build_refusal(reader, mention.term.text),
             mention.words,
             mention.passage,
             tuple(owner.names for owner in roll_members(session, sorted(mention.term.owner_ids))),
             mention.digest,
             mention.is_guess,
         )
-        for field, text in fields.items()
-        for mention in search.find(text, is_title=is_title)
-        if not _was_kept(session, campaign_id, scope, mention)
+        for mention in search.find(value, is_title=is_title)
+        if not _was_kept(session, search.campaign_id, scope, mention, reader)
     ]
 
 
-def require_kept(
-    session: Session,
-    act: Actor | None,
-    campaign_id: str,
-    fields: Mapping[str, Any],
-    reader_id: str | None = None,
-    scope: str | None = None,
-    *,
-    is_title: bool = False,
-    is_public: bool = False,
-) -> None:
-    """Log that the actor kept each passage that `check_texts` finds.
+def _build_refusal(reader: Reader, name: str) -> LazyMessage:
+    if reader == RECIPIENT:
+        return msg("%(name)s cannot be named to the recipient. Remove the name.", name=name)
+    if reader.kind == "members":
+        return msg("%(name)s cannot be named to other companies. Remove the name.", name=name)
+    return msg("%(name)s cannot be named publicly. Remove the name.", name=name)
 
-    If one was not kept, raise `UnconfirmedPassagesError` for a page, and `ValidationError` for a program.
-    Both reveal the secret, so call this only for text that staff wrote.
-    """
-    problems = check_texts(
-        session, campaign_id, fields, reader_id, scope, is_title=is_title, is_public=is_public
-    )
+
+def _require_kept(search: SecretSearch, act: Actor | None, found: list[tuple[Any, PassageError]]) -> None:
+    """Log that the actor kept each problem that was *found* in a value, or raise an error."""
+    session, campaign_id, reader = search.session, search.campaign_id, search.reader
     if not (act and act.is_interactive):  # A program cannot be asked, so a guess would block it for good.
-        problems = [problem for problem in problems if not problem.is_guess]
-    if unkept := [problem for problem in problems if not (act and problem.digest in act.kept_passages)]:
+        found = [(value, problem) for value, problem in found if not problem.is_guess]
+    if unkept := [problem for _value, problem in found if not (act and problem.digest in act.kept_passages)]:
         raise UnconfirmedPassagesError(unkept) if act and act.is_interactive else ValidationError(unkept)
-    for problem in problems:
+    for value, problem in found:
         assert act is not None
-        subject = _name_decision(campaign_id, scope or fields[str(problem.where)], problem.digest)
+        subject = _name_decision(campaign_id, _get_scope(reader, value), problem.digest)
         log.append(session, act, _KEPT, subject, {"campaign": campaign_id, "passage": problem.digest})
-        if problem.is_guess and reader_id is None:
-            subject = _name_guess(campaign_id, scope, problem.term)
+        if problem.is_guess and reader.member_id is None:
+            subject = _name_guess(campaign_id, reader, problem.term)
             log.append(session, act, _KEPT, subject, {"campaign": campaign_id, "passage": problem.digest})
-
-
-def require_shareable(
-    session: Session,
-    campaign_id: str,
-    field: str,
-    text: str,
-    reader_id: str | None = None,
-    *,
-    act: Actor | None = None,
-) -> None:
-    """Apply `require_kept` to a new *text* for the member *reader_id*, or for all members."""
-    require_kept(session, act, campaign_id, {field: text}, reader_id)
-    if act and reader_id is None:
-        unhide(session, campaign_id, text.strip())  # An earlier text with the same words may be hidden.
 
 
 def keep_exhibit_text(
@@ -124,7 +151,7 @@ def keep_exhibit_text(
 ) -> None:
     """Log that staff shared an exhibit's *text* and its passages, so that sealing does not hide it again.
 
-    `require_kept` is not enough, because it does not ask about a company that has made no choice.
+    `keep_stored_text` is not enough, because it does not ask about a company that has made no choice.
     """
     mentions = find_secrets(session, campaign_id, text, is_exhibit=True, is_title=is_title)
     for digest in (digest_of(text), *(mention.digest for mention in mentions)):
@@ -142,16 +169,23 @@ def find_sharing_time(session: Session, campaign_id: str, text: str) -> datetime
     return log.find_entry_time(session, _KEPT, _name_decision(campaign_id, _EXHIBIT + text, digest_of(text)))
 
 
-def _was_kept(session: Session, campaign_id: str, scope: str | None, mention: Mention) -> bool:
-    """Return True if staff kept the passage in *scope* or, for a guess, its words for the same readers."""
+def _was_kept(
+    session: Session, campaign_id: str, scope: str | None, mention: Mention, reader: Reader = MEMBERS
+) -> bool:
+    """Return True if staff kept the passage in *scope* or, for a guess, its words for the same reader."""
     subjects = [_name_decision(campaign_id, scope, mention.digest)] if scope else []
     if mention.is_guess:
-        subjects.append(_name_guess(campaign_id, scope, mention.words))
+        subjects.append(_name_guess(campaign_id, reader, mention.words))
     return any(log.find_entry_position(session, _KEPT, subject) is not None for subject in subjects)
 
 
-def _name_guess(campaign_id: str, scope: str | None, words: str) -> str:
-    return _name_decision(campaign_id, PUBLIC if scope == PUBLIC else "", words)
+def _get_scope(reader: Reader, value: Any) -> str:
+    """Return what a kept passage is logged under: its text and reader, or all the public pages."""
+    return _SCOPES[reader.kind] + ("" if reader == PUBLIC_PAGES else "\n".join(list_strings(value)))
+
+
+def _name_guess(campaign_id: str, reader: Reader, words: str) -> str:
+    return _name_decision(campaign_id, _SCOPES[reader.kind], words)
 
 
 def _name_decision(campaign_id: str, scope: str, digest: str) -> str:
@@ -166,7 +200,7 @@ def list_secret_terms(session: Session, campaign_id: str, value: Any) -> list[st
 
 def drop_unshareable(session: Session, campaign_id: str, text: str, reader_id: str) -> str:
     """Return a stored *text* for sending again, or "" if it is hidden or would raise the question."""
-    problems = check_texts(session, campaign_id, {"": text}, reader_id, None)
+    problems = _find_problems(SecretSearch(session, campaign_id, Reader.member(reader_id)), "", text)
     return "" if problems or is_hidden(session, campaign_id, text, reader_id) else text
 
 
@@ -181,11 +215,12 @@ def is_publishable(session: Session, campaign_id: str, value: Any) -> bool:
 
 def build_publishable_check(session: Session, campaign_id: str) -> Callable[[Any], bool]:
     """Return `is_publishable` for several texts of one page. It reads the secrets only once."""
-    search = SecretSearch(session, campaign_id, is_public=True)
+    search = SecretSearch(session, campaign_id, PUBLIC_PAGES)
 
     def check(value: Any) -> bool:
         return not is_hidden(session, campaign_id, value) and all(
-            mention.is_guess or _was_kept(session, campaign_id, PUBLIC, mention)
+            mention.is_guess
+            or _was_kept(session, campaign_id, _get_scope(PUBLIC_PAGES, value), mention, PUBLIC_PAGES)
             for mention in search.find(value)
         )
 

@@ -129,11 +129,11 @@ def list_staying_exhibits(session: Session, campaign_id: str, frame: Any = None)
     return exhibits if exhibits and prints_exhibits_as_shown(session, campaign_id) else []
 
 
-def list_public_exhibits(session: Session, campaign_id: str) -> list[Any]:
-    """Return the staying exhibits in the public editions of the case's numbered letters."""
+def list_printed_exhibits(session: Session, campaign_id: str, edition: str = "public") -> list[Any]:
+    """Return the staying exhibits in that *edition* of the case's numbered letters."""
     frames = (row.frame for row in _query_frames(session, campaign_id) if row.frozen_at)
     exhibits = (one for frame in frames for one in list_staying_exhibits(session, campaign_id, frame))
-    return [exhibit for exhibit in exhibits if not exhibit.get("addressee_only")]
+    return [exhibit for exhibit in exhibits if edition != "public" or not exhibit.get("addressee_only")]
 
 
 @db.prepared_query

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sqlalchemy.orm import Session
 
-from portal.campaigns.secrets import SecretSearch
+from portal.campaigns.secrets import PUBLIC, SecretSearch
 from portal.campaigns.sharing import is_hidden
 from portal.campaigns.signing_rounds import prints_exhibits_as_shown
 from portal.evidence.service import ExhibitView, load_exhibits, map_exhibit_texts
@@ -86,7 +86,7 @@ def _is_known_to_recipient(
     Return False if its file could not be searched, or if no secret explains one of its *hidden* texts.
     """
     may_be_omitted = not prints_exhibits_as_shown(session, exhibit.campaign_id)
-    search = SecretSearch(session, exhibit.campaign_id, is_public=True, is_exhibit=may_be_omitted)
+    search = SecretSearch(session, exhibit.campaign_id, PUBLIC, is_exhibit=may_be_omitted)
     found = {
         key: search.find(text, is_title=key == exhibit.work)
         for key, text in map_exhibit_texts(vars(exhibit)).items()

@@ -14,6 +14,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns.secrets import Reader
 from portal.campaigns.sharing import is_withheld, require_shareable
 from portal.core.actor import Actor, require_permission, require_private_access
 from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
@@ -150,7 +151,7 @@ def answer_inquiry(session: Session, act: Actor, *, inquiry_id: str, answer: str
     row = db.lock_row(session, Inquiry, inquiry_id)
     row.state = transition(INQUIRY_TRANSITIONS, row.state, InquiryState.answered, msg("This enquiry"))
     row.answer = validators.validate_required_text("answer", answer)
-    require_shareable(session, row.campaign_id, "answer", answer, row.member_id, act=act)
+    require_shareable(session, act, row.campaign_id, Reader.member(row.member_id), {"answer": answer})
     row.answered_at = act.at
     log.append(session, act, "correspondence:inquiry:answered", row.id, {"campaign": row.campaign_id})
     emails.notify_inquiry_answered(

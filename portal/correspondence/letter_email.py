@@ -21,7 +21,7 @@ from portal import db
 from portal.audit.hold import require_no_hold
 from portal.campaigns import service as campaigns
 from portal.campaigns import sharing
-from portal.campaigns.secrets import SecretSearch
+from portal.campaigns.secrets import PUBLIC, SecretSearch
 from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.dates import lazy_date
@@ -445,7 +445,7 @@ def send_letter(
         _require_unsent(draft, [*to, *cc], is_reviewed=seen is not None)
     longest = _MAX_GRAPH_SUBJECT_LENGTH if house.current().settings.uses_graph else _MAX_SUBJECT_LENGTH
     subject = validators.validate_required_text("subject", headers.to_single_line(values["subject"]), longest)
-    has_secret = SecretSearch(session, draft.issue.campaign_id, is_public=True).find(subject)
+    has_secret = SecretSearch(session, draft.issue.campaign_id, PUBLIC).find(subject)
     subjects = {EditionKind.addressee: subject, EditionKind.public: draft.subject if has_secret else subject}
     if missing := set(values["exhibits"]) - {file.exhibit.number for file in draft.main.exhibit_pdfs}:
         message = msg(
@@ -476,7 +476,7 @@ def send_letter(
                     for file in content.exhibit_pdfs
                     if file.exhibit.number in values["exhibits"] and not file.is_printed
                 )
-    sharing.require_kept(session, act, draft.issue.campaign_id, public_notes, is_public=True)
+    sharing.require_shareable(session, act, draft.issue.campaign_id, PUBLIC, public_notes)
     rows = [row for outgoing in emails for row in _queue_email(session, act, draft, outgoing)]
     for row in rows:
         log_delivery(session, act, row, "queued")

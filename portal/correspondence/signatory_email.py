@@ -17,7 +17,8 @@ from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.declines import list_declined_members
 from portal.campaigns.participation import list_departed_ids
-from portal.campaigns.sharing import require_kept
+from portal.campaigns.secrets import MEMBERS, PUBLIC
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, ValidationError
@@ -137,7 +138,7 @@ def send_message(session: Session, act: Actor, *, campaign_id: str, message: Sig
     """Queue one email per reader, and return the number of companies.
 
     Nobody gets the same text twice on one day (UTC). Raise `Conflict` if that leaves no reader,
-    `ValidationError` without a text, and the errors of `require_kept` if it may mention a secret.
+    `ValidationError` without a text, and the errors of `require_shareable` if it may mention a secret.
     """
     require_permission(act, Permission.round_remind)
     campaigns.lock_campaign(session, campaign_id)
@@ -147,7 +148,7 @@ def send_message(session: Session, act: Actor, *, campaign_id: str, message: Sig
     if not mailing.emails:
         raise Conflict(msg("Nothing was sent, because there is nobody left to email."))
     fields = {f"message_{language}": text for language, text in texts.items()}
-    require_kept(session, act, campaign_id, fields, is_public=message.to_supporters)
+    require_shareable(session, act, campaign_id, PUBLIC if message.to_supporters else MEMBERS, fields)
     email_company(session, act, TEMPLATE, mailing.emails)
     note = CaseNote(id=new_id(), campaign_id=campaign_id, at=act.at, text="\n\n".join(texts.values()))
     session.add(note)

@@ -12,6 +12,7 @@ from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns import sharing
+from portal.campaigns.secrets import PUBLIC_PAGES, Reader
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.errors import PassageError, StaleDataError
@@ -37,13 +38,13 @@ def list_texts_to_check(session: Session, act: Actor, *, campaign_id: str) -> li
     items = []
     for text in list_case_texts(session, campaign_id):
         is_hidden = sharing.is_hidden(session, campaign_id, text.key, text.reader_id)
-        problems = sharing.check_texts(
+        problems = sharing.list_stored_problems(
             session,
             campaign_id,
-            {"": text.content},
-            text.reader_id,
-            None if is_hidden else _get_scope(text),
+            _get_reader(text),
+            text.content,
             is_title=text.is_title,
+            include_kept=is_hidden,
         )
         if problems or is_hidden:
             exempt_id = None if text.reader_id else sharing.find_exempt_id(session, campaign_id, text.key)
@@ -53,8 +54,8 @@ def list_texts_to_check(session: Session, act: Actor, *, campaign_id: str) -> li
     return items
 
 
-def _get_scope(text: CaseText) -> str:
-    return sharing.PUBLIC if text.is_public else text.content
+def _get_reader(text: CaseText) -> Reader:
+    return PUBLIC_PAGES if text.is_public else Reader.member(text.reader_id)
 
 
 def set_text_shared(session: Session, act: Actor, *, campaign_id: str, digest: str, is_shared: bool) -> None:
@@ -65,14 +66,8 @@ def set_text_shared(session: Session, act: Actor, *, campaign_id: str, digest: s
     if text is None:
         raise StaleDataError(msg("Reload the page."))
     if is_shared:
-        sharing.require_kept(
-            session,
-            act,
-            campaign_id,
-            {"": text.content},
-            text.reader_id,
-            _get_scope(text),
-            is_title=text.is_title,
+        sharing.keep_stored_text(
+            session, act, campaign_id, _get_reader(text), text.content, is_title=text.is_title
         )
         sharing.unhide(session, campaign_id, text.key)
         if text.is_exhibit:

@@ -14,6 +14,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns.declines import list_excluded_members
+from portal.campaigns.secrets import MEMBERS
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
@@ -219,7 +220,7 @@ def publish_revision(
     if view.latest is not None and view.latest.digest == document.digest:
         raise Conflict(msg("Nothing has changed since revision %(n)s.", n=view.latest.number))
     holds.require_cleared_text(session, letter_id, document)
-    require_shareable(session, view.campaign_id, "note", note, act=act)
+    require_shareable(session, act, view.campaign_id, MEMBERS, {"note": note})
     reopen_discarded(session, act, letter_id)
     revision = add_revision(session, act, view, document, note=note, kind=RevisionKind.material)
     if notify:

@@ -11,6 +11,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import sharing
+from portal.campaigns.secrets import PUBLIC_PAGES
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
@@ -69,7 +70,7 @@ def drop_withheld_lines(session: Session, issue_id: str, press: PressText) -> Pr
 
 
 def save_press_text(session: Session, act: Actor, *, issue_id: str, press: PressText) -> None:
-    """Save the statement. Raise `ValidationError` if it is too long; see also `sharing.require_kept`.
+    """Save the statement. Raise `ValidationError` if it is too long; see also `sharing.require_shareable`.
 
     Raise `Conflict` if it would overwrite a change made since ``press.version``.
     """
@@ -85,7 +86,7 @@ def save_press_text(session: Session, act: Actor, *, issue_id: str, press: Press
             raise ValidationError([FieldError(_FIELD_PREFIX + language, message)])
     if press.is_public:
         fields = {_FIELD_PREFIX + language: text for language, text in texts.items()}
-        sharing.require_kept(session, act, issue.campaign_id, fields, scope=sharing.PUBLIC)
+        sharing.require_shareable(session, act, issue.campaign_id, PUBLIC_PAGES, fields)
     session.merge(PressStatement(issue_id=issue_id, texts=texts, is_public=press.is_public))
     log.append(session, act, "letters:press:saved", issue_id, {"public": press.is_public})
 

@@ -16,6 +16,7 @@ from portal.audit import log, recovery
 from portal.audit.hold import require_no_hold
 from portal.campaigns import service as campaigns
 from portal.campaigns import sharing
+from portal.campaigns.secrets import PUBLIC_PAGES
 from portal.core.actor import Actor, require_permission, require_private_access, step_up_binding
 from portal.core.errors import Conflict, NotFound, ValidationError
 from portal.core.i18n.messages import msg
@@ -159,7 +160,7 @@ def withdraw_issue(
         )
     if row := session.get(Issue, issue_id):
         try:
-            sharing.require_kept(session, act, row.campaign_id, {"reason": reason}, scope=sharing.PUBLIC)
+            sharing.require_shareable(session, act, row.campaign_id, PUBLIC_PAGES, {"reason": reason})
         except ValidationError as error:
             raise Conflict(error.problems[0].sentence) from error
     if successor and successor not in list_successors(session, act, issue_id=issue_id):

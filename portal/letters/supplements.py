@@ -19,6 +19,7 @@ from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns import sharing
 from portal.campaigns.participation import list_participants
+from portal.campaigns.secrets import PUBLIC_PAGES
 from portal.core.actor import Actor, require_permission, step_up_binding, system_actor
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
@@ -322,7 +323,7 @@ def _validate_notice_text(session: Session, act: Actor, row: Issue, texts: Mappi
     for name, text in fields.items():
         if error := document.check_text(text, MAX_TEXT):
             raise ValidationError([FieldError(name, error)])
-    sharing.require_kept(session, act, row.campaign_id, fields, scope=sharing.PUBLIC)
+    sharing.require_shareable(session, act, row.campaign_id, PUBLIC_PAGES, fields)
 
 
 def is_named_publicly(session: Session, act: Actor, *, issue_id: str) -> bool:

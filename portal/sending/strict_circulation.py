@@ -8,6 +8,7 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns.declines import list_excluded_members
 from portal.campaigns.participation import invite_members
+from portal.campaigns.secrets import Reader
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor
 from portal.drafting import service as drafting
@@ -28,7 +29,7 @@ def circulate_to_accounts(
     campaign_id = review.letter.campaign_id
     publish_changes(session, act, review, note, notify=True, skipped_ids=member_ids)
     reader_id = member_ids[0] if len(member_ids) == 1 else None
-    require_shareable(session, campaign_id, "message", message, reader_id, act=act)
+    require_shareable(session, act, campaign_id, Reader.member(reader_id), {"message": message})
     revision = drafting.load_letter(session, review.letter.id).latest
     assert revision is not None
     if review.is_changed or message:

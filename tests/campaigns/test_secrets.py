@@ -6,7 +6,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.campaigns.secrets import SecretSearch
+from portal.campaigns.secrets import PUBLIC, Reader, SecretSearch
 from portal.evidence.offers import accept_offer, offer_evidence
 from portal.letters import service as letters
 from portal.letters.supplements import withdraw_name
@@ -43,8 +43,8 @@ def find(case, text=TEXT, *, is_title=False, **options):
 def test_only_a_choice_makes_a_secret_and_never_from_its_owner(case):
     assert find(case) == []
     case.vote()
-    assert find(case) == find(case, reader_id=case.scenario.member_ids[0]) == [NAME, TITLE]
-    assert find(case, reader_id=case.scenario.member_ids[1]) == []
+    assert find(case) == find(case, reader=Reader.member(case.scenario.member_ids[0])) == [NAME, TITLE]
+    assert find(case, reader=Reader.member(case.scenario.member_ids[1])) == []
 
 
 def test_named_company_can_withhold_its_works(case):
@@ -106,7 +106,7 @@ def test_unsealed_letter_can_be_quoted_only_to_members(case):
     case.add_sentence(f"You copied “{TITLE}”.")
     case.vote()
     assert find(case) == [NAME]
-    assert find(case, is_public=True) == [NAME, TITLE]
+    assert find(case, reader=PUBLIC) == [NAME, TITLE]
 
 
 def test_title_removed_from_a_list_is_secret_without_a_signature(case):

@@ -10,6 +10,7 @@ from sqlalchemy.orm import Session
 from portal.campaigns import service as campaigns
 from portal.campaigns import sharing
 from portal.campaigns.recipients import is_same_or_respelled
+from portal.campaigns.secrets import PUBLIC_PAGES
 from portal.campaigns.works_setting import require_collects_works
 from portal.config.settings import Settings
 from portal.core.actor import Actor, require_permission
@@ -191,7 +192,7 @@ def _omit_withheld(
         require_permission(act, Permission.letter_publish)
         parts = (section for sections in document.sections.values() for section in sections)
         texts = [block.text for section in parts for block in section.blocks]
-        sharing.require_kept(session, act, issue.campaign_id, {"": texts}, scope=sharing.PUBLIC)
+        sharing.require_shareable(session, act, issue.campaign_id, PUBLIC_PAGES, {"": texts})
         sharing.unhide(session, issue.campaign_id, texts)
         return document
 

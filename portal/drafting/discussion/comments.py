@@ -11,6 +11,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
+from portal.campaigns.secrets import Reader
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
@@ -157,7 +158,7 @@ def add_comment(
     _check_quote(quote, get_passage(revision.document, language, place).source)
     if act.is_staff and audience is not Audience.staff:
         require_shareable(
-            session, letter.campaign_id, "text", text, find_only_reader(session, parent), act=act
+            session, act, letter.campaign_id, Reader.member(find_only_reader(session, parent)), {"text": text}
         )
     row = Comment(
         id=new_id(),

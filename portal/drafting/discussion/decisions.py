@@ -11,6 +11,7 @@ import sqlalchemy as sa
 from rapidfuzz import fuzz
 from sqlalchemy.orm import Session
 
+from portal.campaigns.secrets import Reader
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
@@ -408,7 +409,9 @@ def _notify_decision(
     session: Session, act: Actor, row: Proposal, letter: LetterView, *, count: int = 1, added: str = ""
 ) -> None:
     for field, text in (("reason", row.answer), ("text", added)):
-        require_shareable(session, letter.campaign_id, field, text, find_only_reader(session, row), act=act)
+        require_shareable(
+            session, act, letter.campaign_id, Reader.member(find_only_reader(session, row)), {field: text}
+        )
     published = get_language_text(service.load_revision(session, row.revision_id).document, row.language)
     wording = to_plain_text(get_source_after_change(published, change_from_json(row.change)))
     proposed = quote_for_email(session, letter, wording) if count == 1 else ""

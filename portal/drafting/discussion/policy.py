@@ -14,6 +14,7 @@ from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.campaigns.member_emails import LinkHolder, list_link_holders, notify_people
+from portal.campaigns.secrets import Reader
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.assurance import Assurance
@@ -301,7 +302,9 @@ def moderate_contribution(
     new_state = SharingState.shared if let else SharingState.kept
     row.sharing = transition(SHARING_TRANSITIONS, row.sharing, new_state, msg("The comment or proposal"))
     row.sharing_reason = "" if let else clean_comment_text(reason, "reason")
-    require_shareable(session, letter.campaign_id, "reason", row.sharing_reason, row.member_id, act=act)
+    require_shareable(
+        session, act, letter.campaign_id, Reader.member(row.member_id), {"reason": row.sharing_reason}
+    )
     payload = {"reason": digest_bytes(row.sharing_reason.encode()) if row.sharing_reason else None}
     kind = "comment" if isinstance(row, Comment) else "proposal"
     log.append(session, act, f"drafting:{kind}:{new_state.value}", row.id, payload)

@@ -11,7 +11,7 @@ from sqlalchemy.orm import Session
 from portal.campaigns.case_facts import TEXTS
 from portal.campaigns.secrets import list_terms, quote_exhibits
 from portal.campaigns.sharing import is_hidden
-from portal.campaigns.signing_rounds import list_public_exhibits, prints_exhibits_as_shown
+from portal.campaigns.signing_rounds import list_printed_exhibits, prints_exhibits_as_shown
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.letter.statements import is_statement
 from portal.drafting.composition.brief import Publication
@@ -53,7 +53,7 @@ def note_mentions(
         fix = "text" if any(index.find(text) for index in indexes) else "addressee"
         yield Finding("mention", _describe(secrets, members, is_nameless=is_nameless), fix=fix)
     if full["exhibits"] and prints_exhibits_as_shown(session, campaign_id):
-        printed = quote_exhibits(list_public_exhibits(session, campaign_id))
+        printed = quote_exhibits(list_printed_exhibits(session, campaign_id))
         unprinted = TermIndex(secret, [*parties, *public], printed)
         exhibits = [one for one in load_exhibits(session, campaign_id) if not one.offered_by]
         hidden = [
@@ -88,7 +88,7 @@ def _check_hidden_exhibits(
     if not private or is_statement(full["addressee"]):
         return
     secret, agreed = list_terms(session, campaign_id, edition="addressee")
-    printed = quote_exhibits(list_public_exhibits(session, campaign_id))
+    printed = quote_exhibits(list_printed_exhibits(session, campaign_id))
     index = TermIndex(secret, [*map(Term, list_party_names(full)), *agreed], printed)
     for number, mentions in _search_exhibits(private, [index]).items():
         message = msg(

@@ -8,6 +8,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns.secrets import Reader
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, NotFound, StaleDataError
@@ -45,7 +46,7 @@ def answer_reservation(
     reservation, signoff = _lock_reservation(session, reservation_id, round_id)
     view = _require_unsettled(session, act, signoff.round_id)
     validate_reason(answer, field="answer")
-    require_shareable(session, view.campaign_id, "answer", answer, signoff.member_id, act=act)
+    require_shareable(session, act, view.campaign_id, Reader.member(signoff.member_id), {"answer": answer})
     reservation.state = transition(
         RESERVATION_TRANSITIONS, reservation.state, ReservationState.answered, msg("The reservation")
     )

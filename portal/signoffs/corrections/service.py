@@ -17,6 +17,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns.secrets import MEMBERS
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
@@ -153,7 +154,7 @@ def _store_proposal(
             msg("Another correction is awaiting confirmation. Confirm or withdraw that correction first.")
         )
     validate_reason(reason)
-    require_shareable(session, view.campaign_id, "reason", reason, act=act)
+    require_shareable(session, act, view.campaign_id, MEMBERS, {"reason": reason})
     if document.digest == view.revision_digest and addressee is None:
         raise Conflict(msg("You have not changed the text."))
     findings, *_ = compare_letters(session, view, view.revision_id, document, addressee)

@@ -15,6 +15,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
+from portal.campaigns.secrets import Reader
 from portal.campaigns.service import lock_campaign
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor
@@ -438,7 +439,9 @@ def _build_requests(
     default_language, rows = get_association(session).language, []
     reader_id = invitees[0].member_id if len(invitees) == 1 else None
     if act.is_staff and not mailing.is_copy:  # A copy repeats the message that its signer was sent.
-        require_shareable(session, mailing.stage.campaign_id, "message", mailing.message, reader_id, act=act)
+        require_shareable(
+            session, act, mailing.stage.campaign_id, Reader.member(reader_id), {"message": mailing.message}
+        )
     emails = (invitee.email for invitee in invitees if not get_email_error(invitee.email))
     people = get_people_by_email(session, emails)
     for invitee in invitees:

@@ -18,6 +18,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.audit.hold import IS_HELD, find_hold, require_no_hold
+from portal.campaigns.secrets import MEMBERS
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.errors import Conflict, FieldError, ValidationError
@@ -125,7 +126,7 @@ def cancel_round(
         raise ValidationError(
             [FieldError("reason", msg("Enter a reason in %(most)s characters or fewer.", most=MAX_REASON))]
         )
-    require_shareable(session, build_round_view(session, row).campaign_id, "reason", reason, act=act)
+    require_shareable(session, act, build_round_view(session, row).campaign_id, MEMBERS, {"reason": reason})
     return _mark_cancelled(session, act, row, reason, notify=notify)
 
 

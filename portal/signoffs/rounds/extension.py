@@ -11,6 +11,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log, recovery
+from portal.campaigns.secrets import MEMBERS
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
@@ -70,7 +71,7 @@ def extend_round(
     if flexible and deadline < row.deadline and not view.is_paused:
         return shorten_round(session, act, row, deadline, reason)
     _validate_change(_check_later(row.deadline, deadline, act.at), reason, needs_reason=not flexible)
-    require_shareable(session, view.campaign_id, "reason", reason, act=act)
+    require_shareable(session, act, view.campaign_id, MEMBERS, {"reason": reason})
     change = store_extension(session, act, row, deadline, reason, person_id=act.person_id)
     view = build_round_view(session, row)
     emails.notify_members(
@@ -93,7 +94,7 @@ def shorten_round(session: Session, act: Actor, row: Round, deadline: datetime, 
     """
     view = build_round_view(session, row)
     _validate_change(_check_earlier(session, view, deadline, act.at), reason, needs_reason=True)
-    require_shareable(session, view.campaign_id, "reason", reason, act=act)
+    require_shareable(session, act, view.campaign_id, MEMBERS, {"reason": reason})
     change = store_extension(session, act, row, deadline, reason, person_id=act.person_id)
     view, roll = build_round_view(session, row), set(list_roll_member_ids(session, row.id))
     asked = set(

@@ -19,6 +19,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns.secrets import MEMBERS
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
@@ -286,7 +287,7 @@ def _clean_message(session: Session, act: Actor, view: RoundView, message: str) 
     if len(message) > dispatch.MAX_MESSAGE:
         error = msg("Enter no more than %(n)s characters.", n=dispatch.MAX_MESSAGE)
         raise ValidationError([FieldError("message", error)])
-    require_shareable(session, view.campaign_id, "message", message, act=act)
+    require_shareable(session, act, view.campaign_id, MEMBERS, {"message": message})
     return message
 
 

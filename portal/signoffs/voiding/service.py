@@ -20,6 +20,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.campaigns.secrets import Reader
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
@@ -71,7 +72,7 @@ def void_approval(
     reason = " ".join(reason.split())
     if error := (check_text(reason, MAX_REASON) if reason else msg("Enter a reason.")):
         raise ValidationError([FieldError("reason", error)])
-    require_shareable(session, view.campaign_id, "reason", reason, approval.member_id, act=act)
+    require_shareable(session, act, view.campaign_id, Reader.member(approval.member_id), {"reason": reason})
     signoff = NewSignoff(
         round=view,
         line=session.get_one(RollEntry, (round_id, approval.member_id)),

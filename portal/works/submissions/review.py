@@ -10,6 +10,7 @@ from sqlalchemy.orm import Session
 from portal.audit import log
 from portal.campaigns.member_emails import list_link_holders, notify_people
 from portal.campaigns.participation import get_participant
+from portal.campaigns.secrets import Reader
 from portal.campaigns.sharing import require_shareable
 from portal.campaigns.signing_rounds import can_list_reach_letter
 from portal.core.actor import Actor, require_permission
@@ -99,7 +100,9 @@ def return_submission(
     notes = [
         remark.text for remark in remarks.get_remarks_by_number(session, submission_id, unsent=True).values()
     ]
-    require_shareable(session, campaign_id, "reason", "\n".join([reason, *notes]), member_id, act=act)
+    require_shareable(
+        session, act, campaign_id, Reader.member(member_id), {"reason": "\n".join([reason, *notes])}
+    )
     row.reason, row.changed_at = reason.strip(), act.at
     remark_count = remarks.mark_remarks_sent(session, act, row, submission)
     if not row.reason and not remark_count:

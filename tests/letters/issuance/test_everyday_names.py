@@ -6,7 +6,8 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.campaigns.sharing import is_publishable, require_kept
+from portal.campaigns.secrets import MEMBERS
+from portal.campaigns.sharing import is_publishable, require_shareable
 from portal.core.errors import UnconfirmedPassagesError
 from portal.core.letter import layouts
 from portal.members.models import Member
@@ -36,8 +37,14 @@ def test_typed_text_asks_a_person_but_blocks_no_program_or_published_text(case):
     case.vote()
     campaign_id = case.scenario.campaign_id
     with pytest.raises(UnconfirmedPassagesError):
-        db.run(require_kept, replace(case.staff, is_interactive=True), campaign_id, {"reason": SENTENCE})
-    db.run(require_kept, case.staff, campaign_id, {"reason": SENTENCE})
+        db.run(
+            require_shareable,
+            replace(case.staff, is_interactive=True),
+            campaign_id,
+            MEMBERS,
+            {"reason": SENTENCE},
+        )
+    db.run(require_shareable, case.staff, campaign_id, MEMBERS, {"reason": SENTENCE})
     assert db.fetch(is_publishable, campaign_id, SENTENCE)
 
 

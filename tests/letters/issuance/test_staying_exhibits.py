@@ -12,7 +12,7 @@ from werkzeug.datastructures import MultiDict
 
 from portal import db
 from portal.campaigns import sharing
-from portal.campaigns.secrets import find_secrets
+from portal.campaigns.secrets import MEMBERS, PUBLIC_PAGES, find_secrets
 from portal.core.errors import Conflict
 from portal.core.letter import layouts
 from portal.correspondence import text_review
@@ -206,11 +206,13 @@ def test_guess_is_asked_about_once_for_the_same_readers(case):
     sign_on_page(case, HIDDEN)
     campaign_id, first, second = case.scenario.campaign_id, "星の王国を守る。", "星の王国を築く。"
 
-    def check(text, scope=None):
-        return db.fetch(sharing.check_texts, campaign_id, {"note": text}, None, scope)
+    def check(text, reader=MEMBERS):
+        return db.fetch(
+            sharing.list_stored_problems, campaign_id, reader, text, is_title=False, include_kept=False
+        )
 
     (guess,) = check(first)
     staff = replace(case.staff, kept_passages=frozenset({guess.digest}), is_interactive=True)
-    db.run(sharing.require_kept, staff, campaign_id, {"note": first})
+    db.run(sharing.require_shareable, staff, campaign_id, MEMBERS, {"note": first})
     assert check(second) == []
-    assert len(check(second, sharing.PUBLIC)) == len(check("『星の王国』を守る。")) == 1
+    assert len(check(second, PUBLIC_PAGES)) == len(check("『星の王国』を守る。")) == 1
