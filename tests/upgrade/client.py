@@ -113,7 +113,7 @@ class Browser:
             "//button[contains(., $label)]", label=label
         )
         form = next(button.iterancestors("form"))
-        action = button.get("formaction") or form.action
+        action = button.get("formaction") or form.action or self.response.request.full_path
         return self.open_page(action, method="POST", data=dict(form.form_values()) | fields)
 
     def download_file(self, path: str) -> bytes:

@@ -38,6 +38,7 @@ RECEIPT_KINDS = {
     "581f2aac": ("approve", "abstain", "unnamed", "supporter"),
     "b9495e4d": ("abstain", "unnamed", "supporter", "shortened"),
     "aadad93d": ("approve", "unnamed", "supporter"),
+    "0e5ccd6e": ("approve", "abstain", "unnamed"),
 }
 
 
@@ -78,6 +79,7 @@ def test_every_release_has_a_baseline_with_receipts():
             "581f2aac",
             "b9495e4d",
             "aadad93d",
+            "0e5ccd6e",
         }
     )
 
