@@ -1,4 +1,4 @@
-"""Decide which companies are a case's signatory members and supporters. The caller checks access."""
+"""Decide which companies are a case's signatory members. The caller checks access."""
 
 from __future__ import annotations
 
@@ -10,6 +10,8 @@ from portal import db
 from portal.campaigns.choices import load_choices
 from portal.campaigns.declines import has_declined
 from portal.campaigns.participation import has_joined
+from portal.drafting.service import load_letter
+from portal.letters.models import Issue
 from portal.letters.register.case_names import list_sealed_ids
 from portal.letters.register.queries import get_issue_row
 from portal.letters.register.signatures import list_signatures
@@ -18,19 +20,24 @@ from portal.members.member_merge import list_company_ids, map_merged_ids
 
 
 @db.cached_query
-def map_signatures(session: Session, campaign_id: str, *, supporters: bool = False) -> Mapping[str, bool]:
+def map_signatures(session: Session, campaign_id: str) -> Mapping[str, bool]:
     """Map each member on a sealed letter or supplement, by current ID, to whether a signature remains.
 
-    With *supporters*, map the outside organisations instead.
+    None remains on a supplement that was withdrawn.
     """
     merged = map_merged_ids(session)
     issues = (get_issue_row(session, issue_id) for issue_id in list_sealed_ids(session, campaign_id))
     remains: dict[str, bool] = {}
     for signature in list_signatures(session, *issues, with_withdrawn=True):
-        if signature.is_supporter == supporters:
+        if not signature.is_supporter:
             company_id = merged.get(signature.member_id, signature.member_id)
-            remains[company_id] = remains.get(company_id) or not signature.is_withdrawn
+            has_ended = signature.is_withdrawn or _is_ended_supplement(session, signature.issue)
+            remains[company_id] = remains.get(company_id) or not has_ended
     return remains
+
+
+def _is_ended_supplement(session: Session, issue: Issue) -> bool:
+    return issue.ended_at is not None and load_letter(session, issue.letter_id).supplements is not None
 
 
 def find_naming(session: Session, campaign_id: str, member_id: str) -> str | None:

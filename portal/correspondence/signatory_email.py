@@ -1,4 +1,4 @@
-"""Email staff's own message to a case's signatories, and record it in the chronology.
+"""Email staff's own message to one letter's signatories, and record it in the chronology.
 
 The email has no personal link, so it is safe to forward. Only the outbox stores the addresses, so erasure
 and the retention period for emails cover them.
@@ -15,35 +15,39 @@ from sqlalchemy.orm import Session
 
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.campaigns.declines import list_declined_members
 from portal.campaigns.participation import list_departed_ids
 from portal.campaigns.secrets import MEMBERS, PUBLIC
 from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, ValidationError
-from portal.core.i18n.messages import LazyMessage, msg, msg_plural
+from portal.core.errors import Conflict, NotFound, StaleDataError, ValidationError
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_plural
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.correspondence.models import CaseNote
-from portal.correspondence.signatories import map_signatures
 from portal.correspondence.validators import validate_optional_text
-from portal.drafting.service import list_active_letter_ids
-from portal.letters.register.case_names import list_sealed_ids
-from portal.letters.register.queries import get_issue_row
+from portal.drafting import service as drafting
+from portal.drafting.follow_ups import list_active_letters, list_supplement_ids
+from portal.letters.register.queries import find_live_issue
+from portal.letters.register.signatures import list_signatures
 from portal.members.company_emails import CompanyEmail, email_company
 from portal.members.member_merge import map_merged_ids
+from portal.members.names import get_order_rule_for_language, sort_members
 from portal.members.registry.membership import list_former_ids
+from portal.members.registry.service import load_members
 from portal.notifications import outbox
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.requests.recipients import list_case_recipients
 from portal.signoffs.rounds.outstanding import list_signed_ids, list_unanswered_ids
-from portal.signoffs.rounds.queries import list_letter_rounds
+from portal.signoffs.rounds.queries import get_round_row, list_letter_rounds
 from portal.signoffs.rounds.reminders import list_supporters_to_remind
 
 TEMPLATE: Final = "correspondence/message"
 LOG_KIND: Final = "correspondence:message:queued"
+STALE_MESSAGE: Final = msg(
+    "Nothing was sent, because the message or its readers have changed. Check the preview again."
+)
 
 
 @dataclass(frozen=True)
@@ -56,104 +60,174 @@ class SignatoryMessage:
 
 
 @dataclass(frozen=True)
+class _Company:
+    """A company, and the emails that its people would get."""
+
+    id: str
+    names: Mapping[str, str]
+    emails: list[CompanyEmail]
+
+
+@dataclass(frozen=True)
 class _Mailing:
-    """The emails that a message would queue, their shared context, and the number of companies they reach.
+    """The companies that a message would reach, in name order, and the context that their emails share.
 
     Other companies are ``unreachable``, or were ``already_sent`` the same text today.
     """
 
-    emails: list[CompanyEmail]
     context: Mapping[str, Any]
-    companies: int
-    unreachable: int
+    companies: list[_Company]
+    unreachable: list[_Company]
     already_sent: int
     is_signing_open: bool
 
+    @property
+    def emails(self) -> list[CompanyEmail]:
+        return [email for company in self.companies for email in company.emails]
 
-def preview_message(session: Session, act: Actor, *, campaign_id: str, message: SignatoryMessage) -> _Mailing:
-    """Return what `send_message` would queue. May raise `NotFound`, or `ValidationError` for a long text."""
+    @property
+    def digest(self) -> str:
+        """The digest that binds sending to the text and readers that the preview showed."""
+        readers = [
+            [company.id, sorted([email.reader.email, email.reader.language] for email in company.emails)]
+            for company in (*self.companies, *self.unreachable)
+        ]
+        return digest_of([self.context, sorted(readers)])
+
+
+def get_letter_round(session: Session, act: Actor, *, campaign_id: str, letter_id: str | None) -> RoundView:
+    """Return the current round of one of the case's letters, by default the newest. Raises `NotFound`."""
     require_permission(act, Permission.round_remind)
-    campaign = campaigns.get_campaign(session, act, campaign_id)
+    for letter in reversed(list_active_letters(session, campaign_id)):
+        if letter_id in {letter.id, None} and (view := _find_round(session, letter.id)):
+            return view
+    raise NotFound
+
+
+def preview_message(session: Session, act: Actor, *, letter_id: str, message: SignatoryMessage) -> _Mailing:
+    """Return what `send_message` would queue. A supplement stands for the letter that it adds to.
+
+    Raises `NotFound` unless the letter is being signed or has been, and `ValidationError` for a long text.
+    """
+    require_permission(act, Permission.round_remind)
     texts = {
         language: text
         for language, typed in message.texts.items()
         if (text := validate_optional_text(f"message_{language}", typed))
     }
-    rounds = [
-        view
-        for letter_id in list_active_letter_ids(session, campaign_id)
-        for view in list_letter_rounds(session, letter_id)[:1]
-        if view.leads_to_letter
-    ]
-    company_ids = _select_companies(session, campaign_id, rounds, message, act.at)
-    readers = list_case_recipients(session, campaign_id, company_ids)
-    context = {"campaign_id": campaign_id, "title": dict(campaign.title), "texts": texts}
-    event = digest_of([campaign_id, texts, act.at.date().isoformat()])[-32:]
-    emails = [
-        (company_id, CompanyEmail(f"{TEMPLATE}:{event}:{reader.id}", reader, context, secret={}))
-        for company_id, people in readers.items()
-        for reader in people
-    ]
-    sent = outbox.get_message_statuses(session, keys=(email.key for _, email in emails))
-    unsent = [(company_id, email) for company_id, email in emails if email.key not in sent]
-    count = len({company_id for company_id, _ in unsent})
+    rounds = _list_rounds(session, letter_id)
+    original = rounds[0]
+    company_ids = _select_companies(session, rounds, message, act.at)
+    readers = list_case_recipients(session, original.campaign_id, company_ids)
+    context = {"campaign_id": original.campaign_id, "title": dict(original.subject), "texts": texts}
+    event = digest_of([original.letter_id, texts, act.at.date().isoformat()])[-32:]
+    keys = {reader.id: f"{TEMPLATE}:{event}:{reader.id}" for people in readers.values() for reader in people}
+    sent = outbox.get_message_statuses(session, keys=keys.values())
+    members = load_members(session, company_ids).values()
+    companies, unreachable = [], []
+    for member in sort_members(members, get_order_rule_for_language(act.language)):
+        unsent = (reader for reader in readers.get(member.id, ()) if keys[reader.id] not in sent)
+        if emails := [CompanyEmail(keys[reader.id], reader, context, secret={}) for reader in unsent]:
+            companies.append(_Company(member.id, member.names, emails))
+        elif member.id not in readers:
+            unreachable.append(_Company(member.id, member.names, []))
     return _Mailing(
-        emails=[email for _, email in unsent],
         context=context,
-        companies=count,
-        unreachable=len(company_ids) - len(readers),
-        already_sent=len(readers) - count,
+        companies=companies,
+        unreachable=unreachable,
+        already_sent=len(readers) - len(companies),
         is_signing_open=any(view.accepts_answers(act.at) for view in rounds),
     )
 
 
+def _find_round(session: Session, letter_id: str) -> RoundView | None:
+    return next((view for view in list_letter_rounds(session, letter_id)[:1] if view.leads_to_letter), None)
+
+
+def _list_rounds(session: Session, letter_id: str) -> list[RoundView]:
+    """Return the round of the original letter, and then those of its supplements that were not withdrawn."""
+    if supplemented := drafting.load_letter(session, letter_id).supplements:
+        letter_id = get_round_row(session, supplemented.round_id).letter_id
+    if (original := _find_round(session, letter_id)) is None:
+        raise NotFound
+    rounds, issue = [original], find_live_issue(session, letter_id)
+    for supplement_id in list_supplement_ids(session, original.campaign_id, issue.reference) if issue else ():
+        addition = find_live_issue(session, supplement_id)
+        if not (addition and addition.ended_at) and (view := _find_round(session, supplement_id)):
+            rounds.append(view)
+    return rounds
+
+
 def _select_companies(
-    session: Session, campaign_id: str, rounds: list[RoundView], message: SignatoryMessage, at: datetime
+    session: Session, rounds: list[RoundView], message: SignatoryMessage, at: datetime
 ) -> set[str]:
-    """Return the current IDs of the companies that get the message."""
-    signatures = dict(map_signatures(session, campaign_id))
-    if message.to_supporters:
-        signatures |= map_signatures(session, campaign_id, supporters=True)
-    ids = {key for key, remains in signatures.items() if remains}
-    sealed_ids = {get_issue_row(session, key).round_id for key in list_sealed_ids(session, campaign_id)}
-    for view in (view for view in rounds if view.id not in sealed_ids):
-        signed = set(list_signed_ids(session, view.id, at))
-        if message.to_supporters:
-            signed.update(one.member_id for one in tally.list_supporter_signoffs(session, view.id, at))
-        ids |= signed.difference(one.member_id for one in tally.list_late_withdrawals(session, view.id))
+    """Return the current IDs of the companies that get the message. Only answers in *rounds* matter."""
+    ids: set[str] = set()
+    for view in rounds:
+        ids |= _list_signatory_ids(session, view, at, with_supporters=message.to_supporters)
         if message.to_unanswered and view.accepts_answers(at):
-            unanswered = set(list_unanswered_ids(session, view.id, at))
+            ids.update(list_unanswered_ids(session, view.id, at))
             if message.to_supporters:
-                unanswered |= list_supporters_to_remind(session, view, at)
-            ids |= unanswered - signatures.keys()  # One that withdrew after issue may be asked again.
+                ids |= list_supporters_to_remind(session, view, at)
     merged = map_merged_ids(session)
     return {merged.get(key, key) for key in ids}.difference(
-        list_declined_members(session, campaign_id),
-        list_departed_ids(session, campaign_id),
-        list_former_ids(session),
+        list_departed_ids(session, rounds[0].campaign_id), list_former_ids(session)
     )
 
 
-def send_message(session: Session, act: Actor, *, campaign_id: str, message: SignatoryMessage) -> int:
+def _list_signatory_ids(
+    session: Session, view: RoundView, at: datetime, *, with_supporters: bool
+) -> set[str]:
+    """Return those whose signature in the round remains. Once the letter has a number, its record decides."""
+    if issue := find_live_issue(session, view.letter_id):
+        signatures = list_signatures(session, issue)
+        return {one.member_id for one in signatures if with_supporters or not one.is_supporter}
+    ids = set(list_signed_ids(session, view.id, at))
+    if with_supporters:
+        ids.update(one.member_id for one in tally.list_supporter_signoffs(session, view.id, at))
+    return ids.difference(one.member_id for one in tally.list_late_withdrawals(session, view.id))
+
+
+def send_message(
+    session: Session, act: Actor, *, letter_id: str, message: SignatoryMessage, seen: str
+) -> int:
     """Queue one email per reader, and return the number of companies.
 
-    Nobody gets the same text twice on one day (UTC). Raise `Conflict` if that leaves no reader,
-    `ValidationError` without a text, and the errors of `require_shareable` if it may mention a secret.
+    Nobody gets the same text about one letter twice on one day (UTC). Raise `Conflict` if that leaves no
+    reader, `StaleDataError` unless *seen* is the digest of the preview, `ValidationError` without a text, and
+    the errors of `require_shareable` if it may mention a secret.
     """
     require_permission(act, Permission.round_remind)
+    campaign_id = drafting.load_letter(session, letter_id).campaign_id
     campaigns.lock_campaign(session, campaign_id)
     require_text(message)
-    mailing = preview_message(session, act, campaign_id=campaign_id, message=message)
+    mailing = preview_message(session, act, letter_id=letter_id, message=message)
     texts = mailing.context["texts"]
-    if not mailing.emails:
+    if not mailing.companies:
         raise Conflict(msg("Nothing was sent, because there is nobody left to email."))
+    if seen != mailing.digest:
+        raise StaleDataError(STALE_MESSAGE)
     fields = {f"message_{language}": text for language, text in texts.items()}
     require_shareable(session, act, campaign_id, PUBLIC if message.to_supporters else MEMBERS, fields)
     email_company(session, act, TEMPLATE, mailing.emails)
-    note = CaseNote(id=new_id(), campaign_id=campaign_id, at=act.at, text="\n\n".join(texts.values()))
+    note = CaseNote(
+        id=new_id(), campaign_id=campaign_id, at=act.at, text=_build_record(mailing, act.language)
+    )
     session.add(note)
-    log.append(session, act, LOG_KIND, note.id, {"campaign": campaign_id, "companies": mailing.companies})
-    return mailing.companies
+    count = len(mailing.companies)
+    log.append(session, act, LOG_KIND, note.id, {"campaign": campaign_id, "companies": count})
+    return count
+
+
+def _build_record(mailing: _Mailing, language: str) -> str:
+    """Return the note for staff: the letter's subject, the companies and the text."""
+    names = (get_localized_text(company.names, language) for company in mailing.companies)
+    heading = msg(
+        "Sent to these companies about “%(subject)s”: %(companies)s",
+        subject=get_localized_text(mailing.context["title"], language),
+        companies=msg("; ").render(language).join(names),
+    )
+    return "\n\n".join([heading.render(language), *mailing.context["texts"].values()])
 
 
 def require_text(message: SignatoryMessage) -> None:

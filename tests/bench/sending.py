@@ -13,7 +13,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor
 from portal.core.ids import new_id
-from portal.correspondence.signatory_email import SignatoryMessage, send_message
+from portal.correspondence.signatory_email import SignatoryMessage, preview_message, send_message
 from portal.sending.signers import Signer
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.recording import NewSignoff, build_signoff_row, store_signoffs
@@ -59,9 +59,9 @@ def _time_sending(folder: Path, count: int) -> tuple[float, float, float]:
         assert emails == [2 * count]
         db.run(_sign_for_all, office.staff, round_id=round_id)
         message = SignatoryMessage({"en": "We meet on Monday.", "ja": "月曜日に会合を開きます。"})
-        send = partial(
-            db.run, send_message, office.staff, campaign_id=office.letter.campaign_id, message=message
-        )
+        arguments = {"letter_id": office.letter.id, "message": message}
+        seen = db.read(preview_message, office.staff, **arguments).digest
+        send = partial(db.run, send_message, office.staff, seen=seen, **arguments)
         emailing = time_call(send)
         assert office.column("SELECT count(*) FROM message WHERE template = 'correspondence/message'") == [
             count

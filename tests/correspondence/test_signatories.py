@@ -6,7 +6,7 @@ import lxml.html
 
 from portal import db
 from portal.correspondence.preview_image import build_preview_text
-from portal.correspondence.signatories import list_signatory_members, map_signatures
+from portal.correspondence.signatories import list_signatory_members
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.notifications.content.rendering import render_email
@@ -23,8 +23,13 @@ def test_case_signatories_follow_supplements_and_withdrawals(issued):
     scenario.withdraw(3)
     members = db.fetch(list_signatory_members, scenario.campaign_id)
     assert sorted(map(scenario.member_ids.index, members)) == [0, 1, 4]
-    (supporter,) = db.fetch(map_signatures, scenario.campaign_id, supporters=True)
-    assert supporter not in scenario.member_ids
+
+
+def test_withdrawn_supplement_leaves_no_signatory(issued):
+    scenario = issued.scenario
+    issued.run(letters.withdraw_issue, issue_id=issued.issue_supplement(3).id, reason="Added in error.")
+    members = db.fetch(list_signatory_members, scenario.campaign_id)
+    assert sorted(map(scenario.member_ids.index, members)) == [0, 1, 2]
 
 
 def test_supplement_states_the_total_of_the_whole_letter(app_and_letter):

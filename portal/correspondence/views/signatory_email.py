@@ -10,8 +10,7 @@ from wtforms import BooleanField, TextAreaField
 from wtforms.validators import Length
 
 from portal import db
-from portal.core.digest import digest_of
-from portal.core.errors import Conflict, ValidationError
+from portal.core.errors import Conflict, StaleDataError, ValidationError
 from portal.core.i18n.messages import LANGUAGES
 from portal.core.permissions import Permission
 from portal.correspondence import signatory_email
@@ -41,20 +40,29 @@ for _tag in LANGUAGES:
 
 @route(bp, "/campaigns/<campaign_id>/signatories/email", Permission.round_remind, methods=("GET", "POST"))
 def email_signatories(campaign_id: str) -> ResponseReturnValue:
-    """Preview a message, or send it if ``send`` is the digest of the entries that were previewed."""
+    """Preview a message about the ``letter``, or send it if ``send`` is the digest of that preview."""
     act, form = current_actor(), _MessageForm()
+    view = db.read(
+        signatory_email.get_letter_round, act, campaign_id=campaign_id, letter_id=request.args.get("letter")
+    )
+    letter_id = view.letter_id
     fields = {tag: form[f"message_{tag}"] for tag in sorted(LANGUAGES, key=current_language().__ne__)}
     texts = {tag: field.data or "" for tag, field in fields.items()} if form.validate_on_submit() else {}
     message = signatory_email.SignatoryMessage(texts, form.to_unanswered.data, form.to_supporters.data)
-    digest = digest_of(vars(message))
+    stale_message = None
     if request.method == "POST" and not form.errors:
-        with form.catch_errors(ValidationError, Conflict):
-            signatory_email.require_text(message)
-            if request.form.get("send") == digest:
-                count = db.run(signatory_email.send_message, act, campaign_id=campaign_id, message=message)
-                confirmation = describe_sending(signatory_email.describe_count(count))
-                return flash_and_redirect(confirmation, "status.index", campaign_id=campaign_id)
-    mailing = db.read(signatory_email.preview_message, act, campaign_id=campaign_id, message=message)
+        try:
+            with form.catch_errors(ValidationError, Conflict, excluding=StaleDataError):
+                signatory_email.require_text(message)
+                if seen := request.form.get("send"):
+                    count = db.run(
+                        signatory_email.send_message, act, letter_id=letter_id, message=message, seen=seen
+                    )
+                    confirmation = describe_sending(signatory_email.describe_count(count))
+                    return flash_and_redirect(confirmation, "status.show", round_id=view.id)
+        except StaleDataError:
+            stale_message = signatory_email.STALE_MESSAGE
+    mailing = db.read(signatory_email.preview_message, act, letter_id=letter_id, message=message)
     mail, previews = mailer.refresh_mailer(), {}
     for email in mailing.emails if mailing.context["texts"] else ():
         if (language := email.reader.language) not in previews:
@@ -68,11 +76,11 @@ def email_signatories(campaign_id: str) -> ResponseReturnValue:
             )
     page = render_template(
         "correspondence/email_signatories.html",
-        campaign_id=campaign_id,
+        round=view,
         form=form,
         fields=fields.values(),
         mailing=mailing,
         previews=previews,
-        digest=digest,
+        stale_message=stale_message,
     )
     return page, form.status_code
