@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from portal.letters.installation import Installation
     from portal.lib.storage.store import FileStore
 
-# Keys of ``app.extensions``. Existing programs use their values, so they cannot change.
+# Keys of ``app.extensions``.
 INSTALLATION_KEY: Final = "rensho-house"
 LOG_SIGNER_KEY: Final = "rensho-log-key"
 SETTINGS_KEY: Final = "rensho-settings"

@@ -70,8 +70,14 @@ def list_outcomes(preview):
 
 
 @pytest.mark.variation
-def test_id_column_is_the_code_even_if_it_counts_from_one(api):
-    sync(api, "ID,Company\n1,Otter Ltd\n2,Wren Ltd\n3,Lark Ltd")
+def test_row_numbers_are_not_codes_so_renumbering_renames_nobody(api):
+    sync(api, "ID,Company\n1,Otter Ltd\n2,Wren Ltd")
+    assert list_outcomes(sync(api, "ID,Company\n1,Kite Ltd\n2,Wren Ltd")) == ["new", "same"]
+
+
+@pytest.mark.variation
+def test_id_column_that_counts_from_one_stays_the_code_once_stored(api):
+    sync(api, "ID,Company\n1,Otter Ltd\n2,Wren Ltd\n3,Lark Ltd", columns=["slug", "name_en"])
     preview = sync(api, "ID,Company\n1,Otter Ltd\n2,Kite Ltd\n3,Lark Limited")
     assert list_outcomes(preview) == ["same", "changed", "changed"]
 
@@ -88,15 +94,8 @@ def test_column_with_the_stored_codes_is_the_code(api, heading, stored):
 
 
 def test_sheet_without_a_known_name_uses_the_column_that_resembles_the_codes(api):
-    sync(api, "ID,Company\n1,Otter Ltd")
-    assert list_outcomes(sync(api, "ID,Membership No,Company\n1,7001,Kite Ltd")) == ["changed"]
-
-
-@pytest.mark.variation
-@pytest.mark.parametrize("heading", ["ID", "Membership No"])
-def test_formerly_ignored_column_does_not_hide_members_with_other_codes(api, heading):
-    sync(api, "Code,Company\not,Otter Ltd")
-    assert list_outcomes(sync(api, f"{heading},Company\n1,Otter Ltd")) == ["same"]
+    sync(api, "ID,Company\n301,Otter Ltd")
+    assert list_outcomes(sync(api, "ID,Membership No,Company\n301,A7,Kite Ltd")) == ["changed"]
 
 
 @pytest.mark.variation

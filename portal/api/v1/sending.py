@@ -115,7 +115,6 @@ class AddedSigner(ResponseModel):
     member_id: str
     names: Texts
     added_at: datetime
-    notices: list[Notice] = Field(default_factory=list)
 
 
 def _list_unasked_notices(
@@ -236,4 +235,4 @@ def add_signer(session: Session, act: Actor, round_id: Id, body: SignerEntry) ->
     """
     with _reject_step_up():
         roll_entry = sending.add_signer(session, act, round_id=round_id, signer=body.to_signer(), ask=True)
-    return AddedSigner.of(roll_entry, notices=[])
+    return AddedSigner.of(roll_entry)

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from portal.members.dto import MemberView
 from portal.members.registry.cells import NAME_FIELDS, clean_cell
-from portal.members.registry.columns import LATER_CODE_HEADINGS, MEMBERS_SCHEMA
+from portal.members.registry.columns import MEMBERS_SCHEMA
 from portal.members.registry.name_index import NameIndex, has_name
 from portal.table_imports.spreadsheets.table import Table
 from portal.table_imports.tables.choices import ImportChoices
@@ -26,13 +26,12 @@ class _Evidence(NamedTuple):
 
 
 class CodeChooser:
-    """Compare columns with the stored codes. *guess_row_numbers* is for a preview that a person reads."""
+    """Compare columns with the stored codes."""
 
-    def __init__(self, members: Sequence[MemberView], index: NameIndex, *, guess_row_numbers: bool) -> None:
+    def __init__(self, members: Sequence[MemberView], index: NameIndex) -> None:
         self._by_code = {clean_cell("slug", member.slug): member for member in members if member.slug}
         self._patterns = set(map(_get_pattern, self._by_code))
-        self._index, self._guess_row_numbers = index, guess_row_numbers
-        self.is_doubtful = False  # Whether the page and a program may have read the table differently.
+        self._index = index
 
     def choose(self, source: Table, table: MappedTable, choices: ImportChoices) -> MappedTable:
         """Return *table* with the best column as the code, or with none. A saved choice is kept."""
@@ -53,13 +52,8 @@ class CodeChooser:
             if layout.fields[position] != "slug" and not any(mapped.cells["slug"]):
                 continue  # An empty column would clear the codes.
             counts_rows = is_weak and _counts_rows(mapped.cells["slug"])
-            is_later = not is_weak and matcher.fields["slug"].synonyms[match.rank] in LATER_CODE_HEADINGS
-            # An earlier release ignored these columns, so programs send them even if they hold no codes.
-            is_unusable = evidence.differing > 0 or (counts_rows and not _has_one_code_each(mapped))
-            is_foreign = (counts_rows or is_later) and is_unusable and not evidence.agreeing
             is_numbering = counts_rows and (evidence.differing > 0 or not evidence.agreeing)
-            self.is_doubtful |= is_foreign != is_numbering
-            if not (is_numbering if self._guess_row_numbers else is_foreign):
+            if not is_numbering:
                 candidates.append(((evidence.agreeing, evidence.similar > 0), mapped))
         if not candidates:
             return _map_code(source, table, choices, None)
@@ -89,16 +83,6 @@ def _counts_rows(column: Sequence[str]) -> bool:
     """Return True if the values may be row numbers, allowing for deleted rows."""
     values = [text for text in map(str.strip, column) if text]
     return all(text.isdecimal() and len(text) < 6 and int(text) <= 2 * len(values) for text in values)
-
-
-def _has_one_code_each(table: MappedTable) -> bool:
-    """Return False if a company has several codes, or a code several companies."""
-    pairs = {
-        (texts["slug"], name)
-        for _, texts in table.iter_rows()
-        if texts["slug"] and (name := "".join(texts.get(key, "") for key in NAME_FIELDS))
-    }
-    return len(pairs) == len({code for code, _ in pairs}) == len({name for _, name in pairs})
 
 
 def _map_code(source: Table, table: MappedTable, choices: ImportChoices, position: int | None) -> MappedTable:

@@ -91,11 +91,6 @@ _MEMBER_NUMBER_HEADINGS: Final = tuple(
 )
 """The matcher reads "#" as "no"."""
 
-LATER_CODE_HEADINGS: Final = frozenset({*_MEMBER_NUMBER_HEADINGS, "account no"}).difference(
-    ("member code", "member id", "member number", "member no", "membership number")
-)
-"""The headings for a code that version 0.5 ignored."""
-
 # fmt: off
 STATUS_FIELD: Final = TableField(
     "status", msg("Membership status"),

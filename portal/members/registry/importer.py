@@ -110,26 +110,17 @@ def plan_import(
 class Comparison:
     """A parsed members table, and indexes of the registry to compare it with."""
 
-    def __init__(
-        self,
-        session: Session,
-        act: Actor,
-        data: bytes | str,
-        choices: ImportChoices,
-        *,
-        guess_row_numbers: bool = False,
-    ) -> None:
+    def __init__(self, session: Session, act: Actor, data: bytes | str, choices: ImportChoices) -> None:
         require_permission(act, Permission.member_import)
         saved = get_saved_columns(session, MEMBERS_SCHEMA.name)
         self.members = registry.list_members(session, act, with_left=True)
         self.colleagues = list_colleagues(session)
         self.signers = get_company_signers(session, None)
         self.index = NameIndex(self.members)
-        self.codes = CodeChooser(self.members, self.index, guess_row_numbers=guess_row_numbers)
         choices = replace(
             choices, saved_columns=saved, uses_japanese=registry.association_uses_japanese(session)
         )
-        self.parsed = spreadsheet.read_members_csv(data, choices, codes=self.codes)
+        self.parsed = spreadsheet.read_members_csv(data, choices, codes=CodeChooser(self.members, self.index))
         self._name_counts = Counter(
             key for row in self.parsed.rows for key in set(map(get_legal_key, row.names.values())) if key
         )

@@ -107,7 +107,7 @@ def review_import(
 ) -> ImportReview:
     """Read a members table and propose what to do with each company and person. Read-only."""
     state = read_registry_state(session, act)  # First, so that a change during the comparison also shows.
-    comparison = Comparison(session, act, data, choices, guess_row_numbers=True)
+    comparison = Comparison(session, act, data, choices)
     reviewer = CompanyReviewer(session, comparison, decisions)
     companies = tuple(map(reviewer.review, comparison.parsed.companies))
     absent = tuple(one for one in comparison.members if one.id not in reviewer.lines and not one.left_at)

@@ -61,12 +61,11 @@ class MentionNotice:
     """The passages that mention a member or its works.
 
     ``in_text`` will stay in the letter. So will ``in_exhibits`` if ``exhibits_stay``; otherwise they are left
-    out of an edition that it does not agree to, unless the officer keeps them. ``possible`` is always empty.
+    out of an edition that it does not agree to, unless the officer keeps them.
     ``is_required`` is True if the quorum rule singles the member out, such as the only one in a category.
     """
 
     in_text: tuple[Mention, ...] = ()
-    possible: tuple[Mention, ...] = ()
     in_exhibits: tuple[Mention, ...] = ()
     is_required: bool = False
     exhibits_stay: bool = False

@@ -182,15 +182,10 @@ def discard_edits(round_id: str) -> ResponseReturnValue:
 
 
 @route(bp, "/drafts/<letter_id>/signers/<member_id>/resend", Permission.round_remind, methods=("POST",))
-@route(bp, "/rounds/<round_id>/signers/<member_id>/resend", Permission.round_remind, methods=("POST",))
-def resend(
-    round_id: str | None = None, member_id: str = "", letter_id: str | None = None
-) -> ResponseReturnValue:
+def resend(letter_id: str, member_id: str) -> ResponseReturnValue:
     """End the signer's links and sessions, and send a new link, for example if one was forwarded."""
     act = current_actor()
-    stage = db.read(
-        overview.get_signer, act, round_id=round_id, letter_id=letter_id, member_id=member_id
-    ).stage
+    stage = db.read(overview.get_signer, act, round_id=None, letter_id=letter_id, member_id=member_id).stage
     try:
         db.run(requests.resend_request, act, letter_id=stage.letter_id, member_id=member_id)
     except Conflict as error:

@@ -321,12 +321,8 @@ def test_page_ignores_row_numbers_unless_they_are_the_stored_codes():
     text = "ID,Company\n1,Birch Ltd\n2,Cedar Ltd"
     assert preview(text).report.fields == (None, "name_en")
     assert preview(text.replace("2", "307")).report.fields == ("slug", "name_en")
-    db.run(
-        import_members,
-        STAFF,
-        data=text.encode(),
-        shown=db.read(plan_import, STAFF, data=text.encode()).digest,
-    )
+    coded = text.replace("ID", "Code").encode()
+    db.run(import_members, STAFF, data=coded, shown=db.read(plan_import, STAFF, data=coded).digest)
     assert preview(text.replace("Cedar", "Elm")).companies[1].member == list_members()["Cedar Ltd"]
     assert preview("ID,Company\n1,Birch Ltd\n2,Box Ltd\n3,Cedar Ltd").report.fields == (None, "name_en")
 

@@ -23,7 +23,7 @@ def test_staff_resend_request_and_change_signer_on_status_page(site):
     assert OUTSIDER in page
     assert "Add company" in page
 
-    site.post(staff, f"{signer_url}/resend", page=status)
+    site.post(staff, f"/drafts/{scenario.letter_id}/signers/{scenario.member_ids[2]}/resend", page=status)
     site.post(staff, signer_url, 422, name="Someone", email="not an address")
     site.post(staff, signer_url, name="New Signer", email="new@company-2.example")
     page = site.get(staff, status)
