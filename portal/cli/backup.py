@@ -279,13 +279,19 @@ def _report_recovery(result: RecoveryResult) -> None:
         )
     print_message(
         msg(
-            "Repeat any of these changes made since the backup: removing users, replacing signers or links, "
-            "removing names from public pages, changing passwords or two-step verification, revoking "
-            "invitations, erasing personal data, withdrawing signatures or letters, editing letters, "
-            "objecting to corrections, and closing or cancelling signing."
+            "Repeat any of these changes made since the backup: changing signers, removing users, removing "
+            "names from public pages, changing passwords or two-step verification, erasing personal data, "
+            "withdrawing signatures or letters, editing letters, objecting to corrections, and closing or "
+            "cancelling signing."
         )
     )
     print_message(msg("API tokens, OAuth clients and calendar URLs no longer work. Create new ones."))
+    print_message(
+        msg(
+            "Open invitations were revoked, so send any that are still needed. Status lists the signers who "
+            "need a new one. Personal links have expired, and signers can ask for new ones."
+        )
+    )
 
 
 def _read_passphrase(path: Path | None) -> str | None:

@@ -22,7 +22,7 @@ from portal.notifications import outbox
 from portal.notifications.declarations import EMAILS
 from portal.notifications.email_states import REFUSAL_GRACE, get_email_state
 from portal.signoffs.dto import ReminderView
-from portal.signoffs.requests.obstacles import Obstacle, map_obstacles
+from portal.signoffs.requests.obstacles import Obstacle, map_draft_obstacles, map_obstacles
 from portal.signoffs.requests.overview import query_signers
 from portal.signoffs.requests.signer_fields import list_status_details
 from portal.signoffs.rounds.reminders import choose_signing_users, get_reminder_history
@@ -113,6 +113,8 @@ def get_last_contacts(session: Session, act: Actor, board: CampaignBoard) -> Map
     rows = query_contributions(session, board.letter.id) if board.letter else ()
     contributions = {row.member_id: row for row in rows}
     obstacles = map_obstacles(session, board.round.id) if board.round else {}
+    if board.letter and board.circulation and not board.round:
+        obstacles = map_draft_obstacles(session, board.letter.id)
     contacts = {}
     for line in board.lines:
         own_signers = signers.get(line.member_id, ())
@@ -129,7 +131,7 @@ def get_last_contacts(session: Session, act: Actor, board: CampaignBoard) -> Map
             reminders=reminders,
             signers=own_signers,
             comments=(contribution.number if contribution else 0) if is_consulted else None,
-            obstacle=obstacles.get(line.member_id) if line.owes_answer else None,
+            obstacle=obstacles.get(line.member_id) if line.owes_answer or is_consulted else None,
         )
     return contacts
 

@@ -34,17 +34,16 @@ def revoke_locked_invitation(session: Session, act: Actor, row: Invitation) -> N
     log.append(session, act, "members:invitation:revoked", row.id, {})
 
 
-def revoke_staff_invitations(session: Session, act: Actor, email: str | None = None) -> int:
-    """Revoke the pending staff invitations, to *email* or to anyone, and return their number.
+def revoke_pending_invitations(session: Session, act: Actor, *, staff_email: str | None = None) -> None:
+    """Revoke all pending invitations, or only those that invite *staff_email* to the association's staff.
 
     The caller must check permissions.
     """
-    query = sa.select(Invitation).filter_by(member_id=None, state=InvitationState.pending)
-    query = query if email is None else query.filter_by(email_key=address_key(email))
-    rows = session.scalars(query.with_for_update()).all()
-    for row in rows:
+    query = sa.select(Invitation).filter_by(state=InvitationState.pending)
+    if staff_email is not None:
+        query = query.filter_by(member_id=None, email_key=address_key(staff_email))
+    for row in session.scalars(query.with_for_update()).all():
         revoke_locked_invitation(session, act, row)
-    return len(rows)
 
 
 def can_join_without_account(session: Session) -> bool:

@@ -34,7 +34,7 @@ from portal.members.invitations.revocation import (
     can_join_without_account,
     message_key,
     revoke_locked_invitation,
-    revoke_staff_invitations,
+    revoke_pending_invitations,
 )
 from portal.members.models import OFFERS_SEAT, Association, Invitation, InvitationState, Member, Seat
 from portal.members.registry.service import edit_member, load_member, member_names
@@ -450,7 +450,7 @@ def invite_administrator(session: Session, act: Actor, *, email: str, name: str)
         raise Conflict(msg("This account is disabled. Run `rensho person enable` first."))
     if person and any(seat.person_id == person.id for seat in administrators):
         raise Conflict(msg("%(email)s is already an administrator.", email=email))
-    revoke_staff_invitations(session, act, email)
+    revoke_pending_invitations(session, act, staff_email=email)
     row, token = insert_invitation(
         session,
         act,

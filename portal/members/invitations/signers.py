@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import secrets
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Final
@@ -226,6 +227,17 @@ def attach_token(session: Session, act: Actor, invitation_id: str | None, token:
         session.merge(InvitationLink(token_hash=row.token_hash, invitation_id=row.id))
         if act.is_staff:  # Whoever holds a link can renew it, which must not give them more guesses.
             row.wrong_codes = 0
+
+
+def detach_tokens(session: Session, invitation_id: str | None) -> None:
+    """Stop every link that was sent so far from opening the invitation, if it is still pending.
+
+    It keeps a link whose token nobody has, which marks it as a letter's and lets a user accept it.
+    """
+    if row := _find_pending(session, invitation_id, lock=True):
+        session.execute(sa.delete(InvitationLink).filter_by(invitation_id=row.id))
+        row.token_hash = hash_token(secrets.token_urlsafe())
+        session.add(InvitationLink(token_hash=row.token_hash, invitation_id=row.id))
 
 
 def is_opened_by(session: Session, act: Actor, invitation_id: str | None, token: str) -> bool:

@@ -8,7 +8,7 @@ from portal.audit import log
 from portal.core.actor import Actor
 from portal.identity.people.service import get_people
 from portal.identity.sessions import revoke_sessions_of_seat
-from portal.members.invitations.revocation import revoke_staff_invitations
+from portal.members.invitations.revocation import revoke_pending_invitations
 from portal.members.models import Seat
 from portal.members.seats import emails
 
@@ -20,7 +20,7 @@ def end_locked_seat(session: Session, act: Actor, row: Seat, *, tell: bool = Tru
     revoke_sessions_of_seat(session, act, seat_id=row.id, person_id=row.person_id)
     if row.member_id is None:  # An invitation to be an officer would let them back in.
         person = get_people(session, [row.person_id])[row.person_id]
-        revoke_staff_invitations(session, act, person.email)
+        revoke_pending_invitations(session, act, staff_email=person.email)
     log.append(session, act, "members:seat:ended", row.id, {"member": row.member_id})
     if tell:
         emails.notify_seat_change(session, act, row, "ended")

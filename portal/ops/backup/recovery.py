@@ -27,7 +27,7 @@ from portal.identity import cleanup
 from portal.letters.installation import Installation
 from portal.letters.issuance import cancellation as letters
 from portal.lib.storage.store import OWNER_OBJECT_NAME
-from portal.members.invitations.revocation import revoke_staff_invitations
+from portal.members.invitations.revocation import revoke_pending_invitations
 from portal.members.registry.service import find_association
 from portal.members.seats.service import list_active_seats
 from portal.notifications import delivery, mailer, outbox
@@ -220,9 +220,9 @@ def _start_new_log(
     )
     if (closing := gap.closing_checkpoint) and recovery.is_signed_in(former[0], closing):
         log.store_checkpoint(session, act, former[0].verify(closing), closing)
-    log.append(session, act, LOG_RECOVERED, payload["series"], payload)
+    log.append(session, act, LOG_RECOVERED, payload["series"], payload)  # This expires personal links.
     cleanup.revoke_restored_credentials(session, act)
-    invitations = revoke_staff_invitations(session, act)  # Any of them may have been revoked since.
+    revoke_pending_invitations(session, act)  # Any of them may have been revoked since.
     outbox.cancel_messages(session, act, templates=list(outbox.SECRET_LIFETIMES))
     # Since the backup, the letter may have been sent or withdrawn.
     outbox.cancel_messages(session, act, templates=[outbox.COVER_NOTE], reason=outbox.RESTORED)
@@ -241,7 +241,6 @@ def _start_new_log(
                 "reader": seat.person_name,
                 "backup_at": gap.at.isoformat(),
                 "unscheduled": unscheduled,
-                "invitations": invitations,
             },
         )
     return votes, tuple(unscheduled), log.sign_first_checkpoint(session, act, installation.log_key)

@@ -307,6 +307,7 @@ def reissue_request(
     invitations = {}
     for own in existing:
         if not own.for_works and not own.revoked_at:
+            signers.detach_tokens(session, own.invitation_id)
             invitations[own.id], own.invitation_id = own.invitation_id, None
     _revoke_all(session, act, [own for own in existing if with_delegations or not own.for_works])
     accounts.invite_if_stranded(session, act, row, stage)

@@ -11,6 +11,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.audit.recovery import list_recoveries
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, is_mailbox_session
 from portal.core.assurance import Assurance
@@ -139,10 +140,15 @@ def find_request_id(session: Session, token: str) -> str | None:
 
 
 def find_unexpired_request_id(session: Session, act: Actor, token: str) -> str | None:
-    """Like `find_request_id`, but return None for an expired link, even if the request has a newer one."""
+    """Like `find_request_id`, but return None for an expired link, even if the request has a newer one.
+
+    A recovery expires all earlier links, because any of them may have been replaced since the backup.
+    """
     link = tokens.find_link(session, token)
-    if link is None or _is_recent(act, link.sent_at):
-        return link.request_id if link else None
+    if link is None or any(not link.sent_at or link.sent_at < one.at for one in list_recoveries(session)):
+        return None
+    if _is_recent(act, link.sent_at):
+        return link.request_id
     row = session.get_one(SignatureRequest, link.request_id)
     return row.id if _has_recent_deadline(session, act, row, get_request_stage(session, row)) else None
 

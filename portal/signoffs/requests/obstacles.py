@@ -24,9 +24,9 @@ from portal.members.registry.membership import select_departed
 from portal.members.seats.service import get_active_seats_by_member
 from portal.signoffs.models import IS_MEMBER, RollEntry, RoundState
 from portal.signoffs.requests.former_signers import filter_own_requests
-from portal.signoffs.requests.links import list_needing_sign_in
+from portal.signoffs.requests.links import is_stranded, list_needing_sign_in
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_round
-from portal.signoffs.requests.stage import build_round_stage
+from portal.signoffs.requests.stage import build_round_stage, get_request_stage
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
 
@@ -35,6 +35,9 @@ _INVITATION_REASONS: Final = {
     "redirected": msg("The signer suggested a colleague instead of accepting an account."),
     "revoked": msg("The signer’s invitation to an account was revoked."),
 }
+_CHANGE_SIGNER: Final = msg(
+    "Select “Change signer” and enter someone else, or the same person to send a new invitation."
+)
 
 
 @dataclass(frozen=True)
@@ -69,6 +72,26 @@ def map_obstacles(session: Session, round_id: str) -> Mapping[str, Obstacle]:
         signing_in = list_needing_sign_in(session, rows, build_round_stage(build_round_view(session, round_)))
         found = [_check_standard(row, must_sign_in=row.id in signing_in) for row in rows]
     return {row.member_id: obstacle for row, obstacle in zip(rows, found, strict=True) if obstacle}
+
+
+def map_draft_obstacles(session: Session, letter_id: str) -> Mapping[str, Obstacle]:
+    """Return the obstacles of the signers who need a new invitation to comment on a draft, by member id."""
+    return {
+        row.member_id: Obstacle(_INVITATION_REASONS["revoked"], _CHANGE_SIGNER)
+        for row in _query_revoked_commenters(session, letter_id)
+        if is_stranded(session, row, get_request_stage(session, row))
+    }
+
+
+@db.prepared_query
+def _query_revoked_commenters(letter_id: str) -> sa.Select[SignatureRequest]:
+    invitation = select_invitations()
+    return (
+        sa.select(SignatureRequest)
+        .filter_by(letter_id=letter_id, round_id=None, for_works=False)
+        .join(invitation, invitation.c.id == SignatureRequest.invitation_id)
+        .where(invitation.c.state == "revoked", IS_CURRENT)
+    )
 
 
 def _check_account(row: Any, *, must_sign_in: bool) -> Obstacle | None:
@@ -111,10 +134,7 @@ def _check_strict(row: Any, seats: Sequence[SeatView]) -> Obstacle | None:
             msg("The signer’s account does not have the Signer role."),
             msg("Change their role on the company’s page, or change the signer."),
         )
-    return Obstacle(
-        _explain_missing_account(row),
-        msg("Select “Change signer” and enter someone else, or the same person to send a new invitation."),
-    )
+    return Obstacle(_explain_missing_account(row), _CHANGE_SIGNER)
 
 
 def _explain_missing_account(row: Any) -> LazyMessage:

@@ -11,12 +11,14 @@ import time_machine
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.errors import StepUpRequiredError
+from portal.members.invitations.revocation import revoke_pending_invitations
 from portal.sending.drafts import list_signers
 from portal.sending.review import check_review
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
 from portal.signoffs.rounds.closing import abandon_letter, cancel_round, close_round
 from portal.signoffs.rounds.terms import RoundTerms
+from tests.application.small_app import client_of
 from tests.signoffs.requests.helpers import configure
 from tests.support.scenarios.office import LINES
 from tests.support.sending import link_visitor
@@ -56,6 +58,19 @@ def go_to_stage(app, office, stage):
 
 
 # --- Comments ---
+
+
+@pytest.mark.variation
+def test_status_lists_a_commenter_who_needs_a_new_invitation(app, letter):
+    configure(second_factor_for_all=True)
+    circulate(letter)
+    staff, status = client_of(app, letter.staff), f"/campaigns/{letter.letter.campaign_id}/status"
+    reason = "invitation to an account was revoked"
+    assert reason not in staff.get(status).text
+    db.run(revoke_pending_invitations, letter.staff)
+    assert staff.get(status).text.count(reason) == 2
+    manage(letter, requests.resend_request)
+    assert staff.get(status).text.count(reason) == 1
 
 
 @pytest.mark.variation

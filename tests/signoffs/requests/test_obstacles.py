@@ -7,23 +7,26 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.core.errors import Conflict
+from portal.core.errors import Conflict, NotFound
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.identity.models import OidcIdentity, OidcProvider, Person
 from portal.members.accounts import disable_person
-from portal.members.invitations.answers import accept_invitation, decline_invitation
+from portal.members.invitations.answers import accept_invitation, decline_invitation, read_invitation
 from portal.members.invitations.service import invite_person, revoke_invitation
 from portal.members.models import Invitation, Seat
 from portal.members.seats.authority import withdraw_authority
 from portal.members.seats.service import list_active_seats, load_seat
 from portal.signoffs.requests.obstacles import map_obstacles
+from portal.signoffs.requests.service import resend_request
 from portal.signoffs.rounds import reminders
 from tests.bench.query_counter import count_queries
 from tests.signoffs.requests.helpers import (
     EMAIL,
     PASSWORD,
+    anonymous_actor,
     latest_token,
+    manage,
     open_vote,
     proven_invitee,
     send_request,
@@ -178,3 +181,11 @@ def test_asked_person_and_officer_learn_who_signed_instead(app, draft, level):
     assert read_secrets("signoffs/receipt", EMAIL)
     page = Site(app, vote).get(vote.officers[0], f"/rounds/{vote.round.id}")
     assert page.count("instead of Kana Mori") == 1
+
+
+def test_replaced_link_does_not_open_its_invitation(strict):
+    replaced = latest_token()
+    manage(strict, resend_request)
+    with pytest.raises(NotFound):
+        db.read(read_invitation, anonymous_actor(), token=replaced)
+    assert Role.signatory in enrol().roles
