@@ -47,7 +47,7 @@ class LetterEmailForm(Form):
     )
     again = BooleanField(_l("Send again"))
     seen = HiddenField()
-    """The `portal.correspondence.letter_email.EmailDraft.version` that the page showed."""
+    """The `portal.correspondence.email_draft.EmailDraft.version` that the page showed."""
     default_note = HiddenField()
     """The cover note that the page offered, from which the user's edits can be told."""
     earlier_note = HiddenField()

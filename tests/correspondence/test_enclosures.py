@@ -15,7 +15,7 @@ from portal.campaigns.sharing import hide
 from portal.core.actor import system_actor
 from portal.core.digest import hash_token
 from portal.core.errors import ValidationError
-from portal.correspondence import email_outcomes, letter_email, service
+from portal.correspondence import email_draft, email_outcomes, letter_email, service
 from portal.correspondence.dto import build_delivery_view
 from portal.correspondence.edition_files import list_edition_files
 from portal.correspondence.escalation import case_file
@@ -201,7 +201,7 @@ def test_enclosure_is_attached_by_default_and_never_left_out_silently(office, mo
 
     with monkeypatch.context() as patch:
         limit = office.issued.letter.editions[0].size + 1
-        patch.setattr(letter_email, "get_attachment_limit", lambda **_transport: limit)
+        patch.setattr(email_draft, "get_attachment_limit", lambda **_transport: limit)
         with pytest.raises(ValidationError) as error:
             send()
     assert error.value.problems[0].where == "exhibits"
@@ -232,7 +232,7 @@ def test_exhibit_that_the_edition_cannot_enclose_is_rejected(office, monkeypatch
             office.send(title, edition=EditionKind(edition))
         assert cause in str(error.value.problems[0].sentence)
     limit = office.issued.letter.editions[0].size + len(FILES["Figures"])
-    monkeypatch.setattr(letter_email, "get_attachment_limit", lambda **_transport: limit)
+    monkeypatch.setattr(email_draft, "get_attachment_limit", lambda **_transport: limit)
     with pytest.raises(ValidationError) as error:
         office.send("Survey", "Figures")
     assert "Select fewer" in str(error.value.problems[0].sentence)

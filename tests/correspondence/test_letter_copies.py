@@ -14,7 +14,7 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, ValidationError
 from portal.core.ids import new_id
-from portal.correspondence import email_outcomes, letter_email, service
+from portal.correspondence import email_draft, email_outcomes, letter_email, service
 from portal.correspondence.chronology import get_chronology
 from portal.correspondence.models import Delivery
 from portal.jobs.registry import JobRegistry, Lane
@@ -158,7 +158,7 @@ def test_subject_with_a_secret_goes_only_with_the_recipient_edition(desk):
     desk.submit(desk.form, to=TO, cc=CC, subject=SECRET, note=SECRET)
     desk.submit(desk.form, to="", cc=SECOND, subject="Fees")
     desk.submit(f"{desk.form}?edition=public", to=THIRD, cc="", subject=SECRET)
-    default = desk.issued.run(letter_email.build_draft, house=desk.issued.installation).subject
+    default = desk.issued.run(email_draft.build_draft, house=desk.issued.installation).subject
     subjects = {one.to_text: one.subject for one in desk.deliveries()}
     assert subjects == {TO: SECRET, CC: default, SECOND: "Fees", THIRD: default}
 
@@ -202,8 +202,8 @@ def test_default_note_does_not_double_a_full_stop(desk, monkeypatch):
         "presentation": record.get("presentation", {}) | {"recipient_language": "en"},
     }
     issue = replace(issue, editions=(replace(issue.editions[0], projection=record), *issue.editions[1:]))
-    monkeypatch.setattr(letter_email, "get_correspondence_issue", lambda *_args, **_kwargs: issue)
-    draft = desk.issued.run(letter_email.build_draft, house=desk.issued.installation)
+    monkeypatch.setattr(email_draft, "get_correspondence_issue", lambda *_args, **_kwargs: issue)
+    draft = desk.issued.run(email_draft.build_draft, house=desk.issued.installation)
     assert "addressed to Nimbus AI Inc.\n" in draft.copy.note
 
 

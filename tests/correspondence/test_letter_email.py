@@ -21,7 +21,7 @@ from portal.campaigns.letter_options import LetterOptions
 from portal.campaigns.models import Campaign
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound, ValidationError
-from portal.correspondence import email_outcomes, letter_email, service
+from portal.correspondence import email_draft, email_outcomes, letter_email, service
 from portal.correspondence.letter_email import LetterEmail
 from portal.document.blocks import build_sections
 from portal.document.document import Block, BlockKind, Document
@@ -125,9 +125,7 @@ def test_cover_email_is_in_recipient_language(tmp_path, sqlite_database, make_sc
         db.run(
             campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options
         )
-        draft = IssuedLetterFixture(scenario, house).run(
-            letter_email.build_draft, scenario.staff, house=house
-        )
+        draft = IssuedLetterFixture(scenario, house).run(email_draft.build_draft, scenario.staff, house=house)
     assert (draft.issue.editions[0].projection["prevails"], draft.language) == ("ja", "en")
 
 
@@ -173,8 +171,8 @@ def test_draft_has_us_date_and_shortened_subject(office, monkeypatch):
     }
     editions = [replace(one, projection={**one.projection, **changes}) for one in office.letter.editions]
     issue = replace(office.letter, editions=tuple(editions))
-    monkeypatch.setattr(letter_email, "get_correspondence_issue", lambda *_args, **_kwargs: issue)
-    draft = office.issued.run(letter_email.build_draft, office.staff, house=office.house)
+    monkeypatch.setattr(email_draft, "get_correspondence_issue", lambda *_args, **_kwargs: issue)
+    draft = office.issued.run(email_draft.build_draft, office.staff, house=office.house)
     assert "dated November 21, 2026." in draft.main.note
     assert "x" * 500 in draft.main.note
     assert len(draft.subject) == 255
@@ -190,11 +188,11 @@ def test_cover_note_reuses_salutation_except_in_japanese(office, monkeypatch, la
     changes = {**text.as_json(), "presentation": {"recipient_language": language}}
     editions = [replace(one, projection={**one.projection, **changes}) for one in office.letter.editions]
     issue = replace(office.letter, editions=tuple(editions))
-    monkeypatch.setattr(letter_email, "get_correspondence_issue", lambda *_args, **_kwargs: issue)
-    draft = office.issued.run(letter_email.build_draft, office.staff, house=office.house)
+    monkeypatch.setattr(email_draft, "get_correspondence_issue", lambda *_args, **_kwargs: issue)
+    draft = office.issued.run(email_draft.build_draft, office.staff, house=office.house)
     assert draft.main.note.startswith("Dear Minister\n\n") == (language == "en")
-    assert letter_email.find_printed_address(draft) == "legal@lumen.example"
-    assert "legal@lumen.example" not in letter_email.propose_email(draft)["to"], "a program gets no guess"
+    assert email_draft.find_printed_address(draft) == "legal@lumen.example"
+    assert "legal@lumen.example" not in email_draft.propose_email(draft)["to"], "a program gets no guess"
 
 
 def attachments(message):

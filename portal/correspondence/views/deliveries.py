@@ -14,7 +14,7 @@ from portal.core.errors import ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.letter.recipient_lines import join_address_blocks, list_recipient_blocks
 from portal.core.permissions import Permission
-from portal.correspondence import forms, labels, letter_email, service
+from portal.correspondence import email_draft, forms, labels, letter_email, service
 from portal.correspondence.dto import DeliveryView, IssueCorrespondence, ManualDelivery
 from portal.correspondence.edition_files import EditionFile, list_edition_files
 from portal.correspondence.models import DeliveryChannel, DeliveryState
@@ -79,7 +79,7 @@ def send(issue_id: str) -> ResponseReturnValue:
     edition = request.args.get("edition", type=_parse_edition)
     again = "again" in request.args
     draft = db.read(
-        letter_email.build_draft, act, issue_id=issue_id, house=installation, edition=edition, again=again
+        email_draft.build_draft, act, issue_id=issue_id, house=installation, edition=edition, again=again
     )
     # Once the letter is sent, the next email starts afresh.
     key = f"{issue_id}:{len(draft.earlier)}:{draft.is_further}"
@@ -87,9 +87,9 @@ def send(issue_id: str) -> ResponseReturnValue:
         store_form(key)
     if request.method == "POST" and "keep" in request.args:
         return "", 204
-    defaults = letter_email.propose_email(draft)
+    defaults = email_draft.propose_email(draft)
     defaults |= {name: ", ".join(defaults[name]) for name in ("to", "cc")}
-    defaults["to"] = defaults["to"] or letter_email.find_printed_address(draft)
+    defaults["to"] = defaults["to"] or email_draft.find_printed_address(draft)
     form = forms.LetterEmailForm(
         data=defaults | _restore_email(key, draft) | {"default_note": draft.main.note}
     )
@@ -145,7 +145,7 @@ def _label_file(file: EditionFile) -> str:
     return label.render(current_language())
 
 
-def _restore_email(key: str, draft: letter_email.EmailDraft) -> dict[str, Any]:
+def _restore_email(key: str, draft: email_draft.EmailDraft) -> dict[str, Any]:
     """Return the unsent entries, with the cover note adapted to the edition that is now attached."""
     if request.method == "POST" or not (entries := load_form(key)):
         return {}

@@ -8,7 +8,7 @@ import pytest
 from portal import db
 from portal.audit import log
 from portal.core.errors import Conflict
-from portal.correspondence.letter_email import build_draft
+from portal.correspondence.email_draft import build_draft
 from portal.letters.issuance import preview
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance.cancellation import cancel_issue
