@@ -2,37 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from datetime import date
 from math import ceil
-from typing import Any
 
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.core.errors import Conflict
-from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import (
-    SOURCE_LANGUAGE,
-    get_localized_text,
-    match_language,
     msg,
-    multilingual_message,
 )
-from portal.core.i18n.salutations import build_salutation
+from portal.correspondence.cover_note import build_cover_note
 from portal.correspondence.edition_files import EditionFile, list_edition_files, split_later_files
-from portal.document.document import Section, document_from_json
-from portal.document.inline import to_plain_text
-from portal.drafting.imports.head_order import find_salutation
 from portal.letters import service as letters
 from portal.letters.dto import EditionView, IssueView
 from portal.letters.file_names import build_file_name
-from portal.letters.pdf.page_template import LayoutContext
-from portal.letters.pdf.parts.conventions import format_date, is_american
 from portal.letters.record.editions import is_confidential
 from portal.letters.record.schema import EditionKind
-from portal.letters.register.addenda import LetterAddenda
 from portal.notifications import outbox
 
 
@@ -107,7 +93,13 @@ def build_edition_email(
     files = (*list_edition_files(session, issue, view), *later)
     return EditionEmail(
         edition=edition,
-        note=build_cover_note(issue, addenda, enclosures, is_copy=is_copy, is_further=is_further),
+        note=build_cover_note(
+            issue,
+            addenda,
+            any(one.is_confidential for one in enclosures),
+            is_copy=is_copy,
+            is_further=is_further,
+        ),
         enclosures=enclosures,
         exhibit_pdfs=tuple(file for file in files if file.exhibit.is_pdf),
         size_limit=size_limit,
@@ -124,75 +116,3 @@ def _build_enclosure(issue: IssueView, kind: EditionKind) -> Enclosure:
     edition = _get_edition(issue, kind)
     file = outbox.MailAttachment(build_file_name(edition.projection), "application/pdf", edition.file_digest)
     return Enclosure(issue.id, file, edition.size, is_confidential(edition.projection))
-
-
-def get_language(record: Mapping[str, Any]) -> str:
-    preferred = record.get("presentation", {}).get("recipient_language") or record.get("prevails")
-    return match_language(preferred or record["languages"][0]) or SOURCE_LANGUAGE
-
-
-def get_own_sections(record: Mapping[str, Any], language: str) -> Sequence[Section]:
-    return () if "pdf" in record else document_from_json(record).sections.get(language, ())
-
-
-def build_cover_note(
-    issue: IssueView,
-    addenda: LetterAddenda,
-    enclosures: Sequence[Enclosure],
-    *,
-    is_copy: bool,
-    is_further: bool,
-) -> str:
-    record = issue.editions[0].projection
-    language = get_language(record)
-    company, person = (
-        get_localized_text(record["addressee"].get(key), language) for key in ("names", "person")
-    )
-    letter, day = LayoutContext(record), date.fromisoformat(record["date"])
-    # A Japanese salutation (拝啓) names nobody.
-    own = find_salutation(get_own_sections(record, language)) if language != "ja" else None
-    salutation = multilingual_message({language: to_plain_text(own.text)}) if own else None
-    paragraphs = [
-        None if is_copy else salutation or build_salutation(company, person),
-        msg(
-            "We write further to the letter “%(subject)s” (%(reference)s) from %(association)s. It is "
-            "attached again for your convenience.",
-            subject=multilingual_message(record["subject"]),
-            association=multilingual_message(record["association"]["names"]),
-            reference=record["reference"],
-        )
-        if is_further
-        # A finished PDF prints its own date and number, which may differ from the record's.
-        else msg(
-            "Please find attached the letter “%(subject)s” from %(association)s. Its verification "
-            "number is %(reference)s.",
-            subject=multilingual_message(record["subject"]),
-            association=multilingual_message(record["association"]["names"]),
-            reference=record["reference"],
-        )
-        if "pdf" in record
-        else msg(
-            "Please find attached the letter “%(subject)s” from %(association)s, dated %(day)s. Its "
-            "reference number is %(reference)s.",
-            subject=multilingual_message(record["subject"]),
-            association=multilingual_message(record["association"]["names"]),
-            day=format_date(letter, day, language) if is_american(letter) else lazy_date(day),
-            reference=record["reference"],
-        ),
-        msg("We would be grateful for your reply.")
-        if is_further and not (is_copy or issue.is_statement)
-        else None,
-        msg(
-            "The letter is addressed to %(name)s.",
-            name=multilingual_message(record["addressee"]["names"]),
-        )
-        if is_copy and company
-        else None,
-        msg("This edition may include names or details that are not public. Please do not publish it.")
-        if any(enclosure.is_confidential for enclosure in enclosures)
-        else None,
-        *addenda.omit_name_removals().list_messages(withdrawals=True),
-        msg("You can verify that the letter is genuine at:\n%(url)s", url=record["verify_url"]),
-        msg("Kind regards,"),
-    ]
-    return "\n\n".join(paragraph.render(language) for paragraph in paragraphs if paragraph)

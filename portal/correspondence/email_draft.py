@@ -15,14 +15,10 @@ from portal.core.i18n.messages import (
     multilingual_message,
 )
 from portal.core.permissions import Permission
+from portal.correspondence.cover_note import get_language, get_own_sections
 from portal.correspondence.dto import DeliveryView, build_delivery_view, list_failures, list_unknown_outcomes
 from portal.correspondence.earlier_addresses import EarlierAddresses, load_earlier_addresses
-from portal.correspondence.edition_email import (
-    EditionEmail,
-    build_edition_email,
-    get_language,
-    get_own_sections,
-)
+from portal.correspondence.edition_email import EditionEmail, build_edition_email
 from portal.correspondence.models import Delivery, DeliveryChannel, DeliveryState
 from portal.correspondence.service import get_correspondence_issue
 from portal.drafting.imports.head_order import find_delivery_email

@@ -15,10 +15,10 @@ from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.letter.recipient_lines import join_address_blocks, list_recipient_blocks
 from portal.core.permissions import Permission
 from portal.correspondence import email_draft, forms, labels, letter_email, service
+from portal.correspondence.cover_note import carry_note_edits
 from portal.correspondence.dto import DeliveryView, IssueCorrespondence, ManualDelivery
 from portal.correspondence.edition_files import EditionFile, list_edition_files
 from portal.correspondence.models import DeliveryChannel, DeliveryState
-from portal.correspondence.note_edits import carry_note_edits
 from portal.correspondence.views.base import (
     STATE_LABELS,
     STATE_TONES,
