@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from datetime import date
 from typing import Any
 
 from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import (
     SOURCE_LANGUAGE,
+    LazyMessage,
     get_localized_text,
     match_language,
     msg,
+    msg_plural,
     multilingual_message,
 )
 from portal.core.i18n.salutations import build_salutation
@@ -21,26 +25,77 @@ from portal.drafting.imports.head_order import find_salutation
 from portal.letters.dto import IssueView
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.parts.conventions import format_date, is_american
-from portal.letters.register.addenda import LetterAddenda
+from portal.letters.register.addenda import LetterAddenda, describe_withdrawals
 
 
 def get_language(record: Mapping[str, Any]) -> str:
+    """Return the language in which to write to a letter's recipient."""
     preferred = record.get("presentation", {}).get("recipient_language") or record.get("prevails")
     return match_language(preferred or record["languages"][0]) or SOURCE_LANGUAGE
 
 
 def get_own_sections(record: Mapping[str, Any], language: str) -> Sequence[Section]:
+    """Return the letter's text in a language. A finished PDF has none."""
     return () if "pdf" in record else document_from_json(record).sections.get(language, ())
+
+
+@dataclass(frozen=True)
+class CoverNote:
+    """A default note. ``status`` holds its paragraphs about what has changed since the letter was sealed."""
+
+    text: str
+    status: tuple[str, ...]
+    language: str
+
+    def update(self, stored: str) -> str:
+        """Return an earlier email's note with today's status in place of the counts that it gave."""
+        paragraphs = _split_paragraphs(stored)
+        counts = tuple(_mask_numbers(message.render(self.language)) for message in _list_count_messages())
+        old = [one for one in _split_paragraphs(self.text) if one in paragraphs or one not in self.status]
+        old += [one for one in paragraphs if _mask_numbers(one).endswith(counts)]
+        return carry_note_edits(stored, "\n\n".join(old), self.text)
+
+
+def _list_count_messages() -> list[LazyMessage]:
+    """Return every form of the paragraphs that count signatories."""
+    return [
+        message
+        for n in (1, 2)
+        for message in (
+            describe_withdrawals(n),
+            describe_withdrawals(n, has_supporters=True),
+            msg_plural("The letter now has %(n)s signatory.", "The letter now has %(n)s signatories.", n),
+        )
+    ]
+
+
+def _mask_numbers(text: str) -> str:
+    return re.sub(r"\d[\d,]*", "#", text)
+
+
+def _split_paragraphs(text: str) -> list[str]:
+    return text.replace("\r\n", "\n").strip().split("\n\n")
+
+
+@dataclass(frozen=True)
+class Occasion:
+    """Why a letter is emailed. ``is_further`` means that staff are writing again about it."""
+
+    is_sent: bool
+    is_further: bool
+    has_reply: bool
 
 
 def build_cover_note(
     issue: IssueView,
     addenda: LetterAddenda,
-    is_confidential: bool,
+    occasion: Occasion,
     *,
     is_copy: bool,
-    is_further: bool,
-) -> str:
+    is_confidential: bool,
+    is_sealed: bool,
+) -> CoverNote:
+    """Return the default note for To or, with *is_copy*, for Cc. The other flags describe its attachment."""
     record = issue.editions[0].projection
     language = get_language(record)
     company, person = (
@@ -50,6 +105,9 @@ def build_cover_note(
     # A Japanese salutation (拝啓) names nobody.
     own = find_salutation(get_own_sections(record, language)) if language != "ja" else None
     salutation = multilingual_message({language: to_plain_text(own.text)}) if own else None
+    status = addenda.omit_name_removals().list_messages(withdrawals=True)
+    if not is_sealed:
+        status.insert(0, msg("The attachment is an unsealed copy of the letter, without its annexes."))
     paragraphs = [
         None if is_copy else salutation or build_salutation(company, person),
         msg(
@@ -59,7 +117,7 @@ def build_cover_note(
             association=multilingual_message(record["association"]["names"]),
             reference=record["reference"],
         )
-        if is_further
+        if occasion.is_further
         # A finished PDF prints its own date and number, which may differ from the record's.
         else msg(
             "Please find attached the letter “%(subject)s” from %(association)s. Its verification "
@@ -78,7 +136,7 @@ def build_cover_note(
             reference=record["reference"],
         ),
         msg("We would be grateful for your reply.")
-        if is_further and not (is_copy or issue.is_statement)
+        if occasion.is_further and not (is_copy or occasion.has_reply or issue.is_statement)
         else None,
         msg(
             "The letter is addressed to %(name)s.",
@@ -89,27 +147,23 @@ def build_cover_note(
         msg("This edition may include names or details that are not public. Please do not publish it.")
         if is_confidential
         else None,
-        *addenda.omit_name_removals().list_messages(withdrawals=True),
+        *status,
         msg("You can verify that the letter is genuine at:\n%(url)s", url=record["verify_url"]),
         msg("Kind regards,"),
     ]
-    return "\n\n".join(paragraph.render(language) for paragraph in paragraphs if paragraph)
+    text = "\n\n".join(paragraph.render(language) for paragraph in paragraphs if paragraph)
+    return CoverNote(text, tuple(message.render(language) for message in status), language)
 
 
-def carry_note_edits(typed: str, old_default: str, new_default: str) -> str | None:
+def carry_note_edits(typed: str, old_default: str, new_default: str) -> str:
     """Return *typed* with the paragraphs that only *old_default* has exchanged for those of *new_default*.
 
-    Return None if such a paragraph was edited, because it may name a company that the new edition omits.
+    A paragraph that the user edited stays.
     """
-    edited, old, new = (
-        text.replace("\r\n", "\n").strip().split("\n\n") for text in (typed, old_default, new_default)
-    )
-    outdated = set(old) - set(new)
-    if not outdated.issubset(edited):
-        return None
-    paragraphs = [paragraph for paragraph in edited if paragraph not in outdated]
+    edited, old, new = map(_split_paragraphs, (typed, old_default, new_default))
+    paragraphs = [paragraph for paragraph in edited if paragraph in new or paragraph not in old]
     for index, paragraph in enumerate(new):
-        if paragraph not in old:
+        if paragraph not in old and paragraph not in paragraphs:
             following = (paragraphs.index(later) for later in new[index + 1 :] if later in paragraphs)
             paragraphs.insert(next(following, len(paragraphs)), paragraph)
     return "\n\n".join(paragraphs)

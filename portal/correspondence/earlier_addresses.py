@@ -1,16 +1,16 @@
-"""Find the field and edition that each email address has had in a case. The caller checks access."""
+"""Find a letter's default addresses, and what each address last got. The caller checks access."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from itertools import groupby
 
-import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.campaigns.recipients import is_same_organization
-from portal.correspondence.models import Delivery
+from portal.correspondence.dto import DeliveryView, list_failures
 from portal.identity.people.email_addresses import address_key
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
@@ -18,57 +18,65 @@ from portal.letters.dto import IssueView
 
 @dataclass(frozen=True)
 class EarlierAddresses:
-    """The addresses of a case's emails to one organization. The mappings' keys are from `address_key`."""
+    """The addresses of a case's emails."""
 
     to: list[str]
-    """The To addresses that did not fail, after any stored address that has not been used yet."""
-    cc: list[str]
-    copies: Mapping[str, str]
-    """The addresses that started in Cc, and stay there."""
-    confidential: Mapping[str, str]
-    """The To addresses that last got the recipient edition."""
-    is_public_case: bool
-    """Whether any letter of the case went to a To address in the public edition."""
+    """The addresses of the first delivery to the letter's recipient, or else the stored address."""
+    last: Mapping[str, DeliveryView]
+    """The last email that did not fail for each address of the case, by `address_key`."""
+
+    def has_recipient_edition(self, address: str) -> bool:
+        """Return whether the address's last email had the recipient edition."""
+        last = self.last.get(address_key(address))
+        return last is not None and not last.is_public_edition
 
 
-def load_earlier_addresses(session: Session, issue: IssueView) -> EarlierAddresses:
-    """Return the addresses of the emails with this letter, or another of its case to the same recipient."""
+def load_earlier_addresses(
+    session: Session, issue: IssueView, deliveries: Sequence[DeliveryView]
+) -> EarlierAddresses:
+    """Return the addresses for a letter, from the *deliveries* that its case has attempted, oldest first."""
     addressee = issue.editions[0].projection["addressee"]
-    issues = letters.list_campaign_issues(session, issue.campaign_id)
-    is_same_recipient = {
-        other.id: other.id == issue.id
-        or is_same_organization(other.editions[0].projection["addressee"], addressee)
-        for other in issues
-        if other.editions
+    issue_ids = {issue.id} | {
+        other.id
+        for other in letters.list_campaign_issues(session, issue.campaign_id)
+        if other.editions and is_same_organization(other.editions[0].projection["addressee"], addressee)
     }
-    query = sa.select(Delivery).where(
-        Delivery.issue_id.in_(is_same_recipient),
-        Delivery.message_key.is_not(None),
-        Delivery.void_reason.is_(None),
-    )
-    in_case = session.scalars(query.order_by(Delivery.id)).all()
-    rows = [row for row in in_case if is_same_recipient[row.issue_id]]
-    first = {address_key(row.to_text): row for row in reversed(rows)}
-    last = {address_key(row.to_text): row for row in rows}
-    in_to = {key: row for key, row in last.items() if not (row.is_copy or first[key].is_copy)}
-    # A supplement is not proposed to an address that got only another letter of the case.
-    own_ids = {other.id for other in issues if issue.supplements in {other.reference, other.supplements}}
-    relevant = {address_key(row.to_text) for row in rows if row.issue_id in own_ids or not issue.supplements}
-    proposed = {key: row.to_text for key, row in last.items() if key in relevant and not row.failed_at}
-
+    emails = [one for one in deliveries if one.subject]
+    last = {address_key(one.to_text): one for one in emails if not one.failed_at}
+    first = _find_first_delivery([one for one in deliveries if one.issue_id in issue_ids and not one.is_copy])
+    if to := [one.to_text for one in first if one.subject]:
+        return EarlierAddresses(to, last)
     current = campaigns.load_campaign(session, issue.campaign_id).addressee
     stored = current.get("email") if is_same_organization(current, addressee) else None
-    used = {address_key(row.to_text) for row in in_case}
-    unused = [stored] if stored and address_key(stored) not in used else []
-    return EarlierAddresses(
-        to=unused + [address for key, address in proposed.items() if key in in_to],
-        cc=[address for key, address in proposed.items() if key not in in_to],
-        copies={key: row.to_text for key, row in first.items() if row.is_copy},
-        confidential={
-            key: row.to_text
-            for key, row in in_to.items()
-            # A failed address counts only until the next email, which may have corrected it.
-            if not row.is_public_edition and (not row.failed_at or row.failed_at >= rows[-1].prepared_at)
-        },
-        is_public_case=any(row.is_public_edition and not row.is_copy for row in in_case),
+    wrong = {address_key(one.to_text) for one in emails if one.failed_at or one.issue_id not in issue_ids}
+    return EarlierAddresses([stored] if stored and address_key(stored) not in wrong else [], last)
+
+
+def _find_first_delivery(deliveries: Sequence[DeliveryView]) -> list[DeliveryView]:
+    """Return a delivery for each address of the first dispatch that did not fail, with its corrections.
+
+    A correction is the next attempt after a failure, if it repeats that email's letter and edition.
+    """
+    first: dict[str, DeliveryView] = {}
+    earlier: list[DeliveryView] = []
+    for _key, group in groupby(deliveries, lambda one: (one.prepared_at, one.subject, one.is_public_edition)):
+        attempt = list(group)
+        corrected = [
+            address_key(failed.to_text)
+            for failed in list_failures(earlier)
+            if address_key(failed.to_text) in first and any(_repeats(one, failed) for one in attempt)
+        ]
+        if corrected or all(one.failed_at for one in first.values()):
+            added = {address_key(one.to_text): one for one in attempt}
+            first = {key: one for key, one in first.items() if key in added or key not in corrected}
+            first |= {key: one for key, one in added.items() if key not in first or first[key].failed_at}
+        earlier += attempt
+    return [one for one in first.values() if not one.failed_at]
+
+
+def _repeats(email: DeliveryView, failed: DeliveryView) -> bool:
+    return (
+        bool(email.subject and failed.failed_at and failed.failed_at <= email.prepared_at)
+        and (email.issue_id, email.is_public_edition) == (failed.issue_id, failed.is_public_edition)
+        and (failed.is_further or not email.is_further)
     )

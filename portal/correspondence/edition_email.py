@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from math import ceil
 
@@ -10,15 +11,28 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import (
+    LazyMessage,
+    join_messages,
     msg,
+    multilingual_message,
 )
-from portal.correspondence.cover_note import build_cover_note
-from portal.correspondence.edition_files import EditionFile, list_edition_files, split_later_files
+from portal.correspondence.cover_note import CoverNote, Occasion, build_cover_note
+from portal.correspondence.edition_files import (
+    EditionFile,
+    list_edition_files,
+    list_missing_numbers,
+    split_later_files,
+)
 from portal.letters import service as letters
+from portal.letters.current_copy import CurrentCopy, find_copy_for
 from portal.letters.dto import EditionView, IssueView
 from portal.letters.file_names import build_file_name
+from portal.letters.preflight.publication import list_narrowed_exhibits
 from portal.letters.record.editions import is_confidential
 from portal.letters.record.schema import EditionKind
+from portal.letters.record.supporters import list_all_named
+from portal.letters.register.queries import find_removed_names, get_issue_row
+from portal.letters.register.readers import get_original
 from portal.notifications import outbox
 
 
@@ -29,7 +43,7 @@ class Enclosure:
     issue_id: str
     file: outbox.MailAttachment
     size: int
-    is_confidential: bool = True
+    is_confidential: bool
 
 
 @dataclass(frozen=True)
@@ -37,14 +51,32 @@ class EditionEmail:
     """One edition's attachments and default note. ``exhibit_pdfs`` are those that it may enclose."""
 
     edition: EditionKind
-    note: str
+    note: CoverNote
+    issue_ids: tuple[str, ...]
+    """The letter, then its supplements."""
     enclosures: tuple[Enclosure, ...]
+    current_copy: CurrentCopy | None
+    """The copy that is attached in place of ``enclosures``."""
+    withheld_since: LazyMessage | None
+    """The names and exhibits that ``enclosures`` show, although they were withheld after sealing."""
     exhibit_pdfs: tuple[EditionFile, ...]
     size_limit: int
+    missing_exhibits: tuple[int, ...]
+    """The numbers of the enclosures that the letter lists, but that were since removed or withheld."""
     withheld_exhibits: tuple[int, ...]
     """The numbers of the enclosures outside the letter that may not go with this edition."""
     unenclosed_exhibits: tuple[int, ...]
     """The numbers of staff's exhibits outside the letter that are not enclosed PDFs."""
+
+    @property
+    def warning(self) -> LazyMessage | None:
+        """Why the public edition's sealed files need a confirmation, if they do."""
+        if self.edition is not EditionKind.public or self.withheld_since is None:
+            return None
+        return msg(
+            "The sealed PDF still shows what was withheld after it was issued: %(items)s.",
+            items=self.withheld_since,
+        )
 
     @property
     def room(self) -> int:
@@ -73,22 +105,24 @@ def build_edition_email(
     act: Actor,
     issue: IssueView,
     edition: EditionKind,
+    occasion: Occasion,
     *,
     size_limit: int,
     is_copy: bool,
-    is_sent: bool,
-    is_further: bool,
 ) -> EditionEmail:
+    """Return the email for To or, with *is_copy*, for Cc, which gets only what is still public."""
     addenda = letters.get_addenda(session, act, issue_id=issue.id, name=edition)
-    supplements = [
+    issues = [issue] + [
         supplement
         for supplement in letters.list_campaign_issues(session, issue.campaign_id)
         if supplement.reference in addenda.active_supplements
     ]
-    enclosures = tuple(_build_enclosure(one, edition) for one in (issue, *supplements))
-    view = _get_edition(issue, edition)
+    view, withheld_since = _get_edition(issue, edition), _describe_withheld_since(session, issues)
+    takes_copy = is_copy and withheld_since and "pdf" not in view.projection
+    copy = find_copy_for(session, act, issue_id=issue.id, member_ids=None) if takes_copy else None
+    enclosures = () if copy else tuple(_build_enclosure(one, edition) for one in issues)
     later, withheld, unenclosed = (
-        split_later_files(session, issue, view, supplements) if is_sent else ([], [], [])
+        split_later_files(session, issue, view) if occasion.is_sent and not is_copy else ([], [], [])
     )
     files = (*list_edition_files(session, issue, view), *later)
     return EditionEmail(
@@ -96,16 +130,37 @@ def build_edition_email(
         note=build_cover_note(
             issue,
             addenda,
-            any(one.is_confidential for one in enclosures),
+            occasion,
             is_copy=is_copy,
-            is_further=is_further,
+            is_confidential=any(one.is_confidential for one in enclosures),
+            is_sealed=copy is None,
         ),
+        issue_ids=tuple(one.id for one in issues),
         enclosures=enclosures,
+        current_copy=copy,
+        withheld_since=None if copy else withheld_since,
         exhibit_pdfs=tuple(file for file in files if file.exhibit.is_pdf),
         size_limit=size_limit,
+        missing_exhibits=tuple(list_missing_numbers(session, issue, view)),
         withheld_exhibits=tuple(withheld),
         unenclosed_exhibits=tuple(unenclosed),
     )
+
+
+def _describe_withheld_since(session: Session, issues: Sequence[IssueView]) -> LazyMessage | None:
+    """List the names and exhibits in the sealed public editions that are no longer public."""
+    rows = [get_issue_row(session, issue.id) for issue in issues]
+    items = []
+    for row in rows:
+        removed = find_removed_names(session, row, "public")
+        items += [
+            multilingual_message(one["names"])
+            for one in list_all_named(row.record)
+            if one["member"] in removed
+        ]
+    exhibits = list_narrowed_exhibits(session, get_original(session, rows[0]))
+    items += [msg("Exhibit %(n)s", n=exhibit.number) for exhibit in exhibits]
+    return join_messages(items) if items else None
 
 
 def _get_edition(issue: IssueView, kind: EditionKind) -> EditionView:

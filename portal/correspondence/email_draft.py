@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
@@ -10,16 +11,17 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission
+from portal.core.digest import digest_of
 from portal.core.i18n.messages import (
     msg,
     multilingual_message,
 )
 from portal.core.permissions import Permission
-from portal.correspondence.cover_note import get_language, get_own_sections
+from portal.correspondence.cover_note import Occasion, get_language, get_own_sections
 from portal.correspondence.dto import DeliveryView, build_delivery_view, list_failures, list_unknown_outcomes
 from portal.correspondence.earlier_addresses import EarlierAddresses, load_earlier_addresses
 from portal.correspondence.edition_email import EditionEmail, build_edition_email
-from portal.correspondence.models import Delivery, DeliveryChannel, DeliveryState
+from portal.correspondence.models import Delivery, DeliveryState, Response
 from portal.correspondence.service import get_correspondence_issue
 from portal.drafting.imports.head_order import find_delivery_email
 from portal.identity.people.email_addresses import address_key
@@ -27,6 +29,8 @@ from portal.letters import service as letters
 from portal.letters.dto import IssueView
 from portal.letters.installation import Installation
 from portal.letters.record.schema import EditionKind
+from portal.letters.register.queries import get_issue_row
+from portal.letters.register.readers import get_original
 from portal.notifications import headers
 from portal.notifications.content.composition import get_attachment_limit
 
@@ -40,12 +44,13 @@ class EmailDraft:
 
     issue: IssueView
     language: str
+    to: list[str]
     subject: str
     main: EditionEmail
     copy: EditionEmail
     addresses: EarlierAddresses
-    is_restricted: bool
-    """Whether ``main`` is only for ``addresses.confidential``, so that the rest of To get ``copy``."""
+    has_gone_out: bool
+    """Whether any letter of the case has been sent to anyone."""
     earlier: tuple[DeliveryView, ...]
     is_rehearsal: bool
     has_mail_server: bool
@@ -61,9 +66,31 @@ class EmailDraft:
 
     @property
     def version(self) -> str:
-        """A value that changes when someone else sends the letter or the attachments change."""
-        issue_ids = ",".join(enclosure.issue_id for enclosure in self.main.enclosures)
-        return f"{len(self.earlier)}:{self.main.edition}:{issue_ids}"
+        """The number of earlier deliveries, a colon, and a digest of what each reader would get."""
+        shown = [
+            [
+                email.edition,
+                email.note.status,
+                email.issue_ids,
+                sorted(email.current_copy.named) if email.current_copy else None,
+                email.warning.render(self.language) if email.warning else None,
+                [file.name for file in email.exhibit_pdfs],
+            ]
+            for email in (self.main, self.copy)
+        ]
+        return f"{len(self.earlier)}:{digest_of(shown)}"
+
+    def list_new_readers(self, to: Sequence[str], exhibits: Collection[int]) -> list[str]:
+        """Return the addresses in *to* that staff must confirm before they get anything recipient-only."""
+        main = self.main
+        is_restricted = main.edition is EditionKind.addressee and (
+            main.withheld_since is not None
+            or any(enclosure.is_confidential for enclosure in main.enclosures)
+            or any(one.exhibit.addressee_only for one in main.exhibit_pdfs if one.exhibit.number in exhibits)
+        )
+        if not (is_restricted and self.has_gone_out):
+            return []
+        return [address for address in to if not self.addresses.has_recipient_edition(address)]
 
 
 def build_draft(
@@ -77,26 +104,24 @@ def build_draft(
 ) -> EmailDraft:
     """Return the default emails for a letter. Raise `Conflict` unless the letter is in force.
 
-    Without *edition*, each To address keeps its own. A new one gets the public edition if any To address of
-    the case did, because that recipient may publish what it gets. A statement has no other edition.
-    With *again*, a letter that has been sent gets the subject and note of a request for a reply.
+    The default *edition* is the one that the proposed addresses last got. A statement is public.
+    With *again*, a letter that has been sent gets the subject and note of a further email.
     """
     require_permission(act, Permission.delivery_record)
     issue = get_correspondence_issue(session, act, issue_id=issue_id, for_delivery=True)
     letters.require_in_force(issue)
-    edition = EditionKind.public if issue.is_statement else edition
     record = issue.editions[0].projection
     language, settings = get_language(record), house.current().settings
+    has_mail_server = settings.mail != "inbox"
     in_case = [one.id for one in letters.list_campaign_issues(session, issue.campaign_id)]
-    rows = session.scalars(
-        sa.select(Delivery)
-        .where(Delivery.issue_id.in_(in_case), Delivery.void_reason.is_(None))
-        .order_by(Delivery.id)
-    ).all()
-    unsent = {DeliveryState.prepared, *_get_repeatable_states(has_mail_server=settings.mail != "inbox")}
-    sent = [row for row in rows if row.state not in unsent and not row.is_copy]
-    channels = {row.channel for row in sent if row.issue_id == issue_id}
-    is_further = again and bool(channels)
+    query = sa.select(Delivery).where(Delivery.issue_id.in_(in_case), Delivery.void_reason.is_(None))
+    deliveries = [build_delivery_view(act, row) for row in session.scalars(query.order_by(Delivery.id))]
+    attempts = [one for one in deliveries if _was_attempted(one, has_mail_server=has_mail_server)]
+    sent_ids = frozenset(
+        one.issue_id for one in attempts if not (one.is_copy or one.failed_at or one.is_outcome_unknown)
+    )
+    earlier = tuple(one for one in deliveries if one.issue_id == issue_id)
+    occasion = Occasion(issue_id in sent_ids, again and issue_id in sent_ids, _has_reply(session, issue_id))
     subject = msg(
         "%(subject)s (%(reference)s)",
         subject=multilingual_message(record["subject"]),
@@ -104,48 +129,64 @@ def build_draft(
     )
     if issue.supplements:
         subject = msg("Supplement: %(subject)s", subject=subject)
-    if is_further:
+    if occasion.is_further:
         subject = msg("Further to our letter: %(subject)s", subject=subject)
-    addresses = load_earlier_addresses(session, issue)
-    # An upload records no edition, and may have been a public filing.
-    was_uploaded = is_further and DeliveryChannel.web_form in channels
-    is_public = (addresses.is_public_case or was_uploaded) and not addresses.confidential
-    default = EditionKind.public if is_public else EditionKind.addressee
+    addresses = load_earlier_addresses(session, issue, attempts)
+    to, default = _propose_to(addresses, _list_unsent(earlier, is_further=occasion.is_further))
     limit = get_attachment_limit(uses_graph=settings.uses_graph)
-    build_email = partial(
-        build_edition_email,
-        session,
-        act,
-        issue,
-        size_limit=limit,
-        is_sent=bool(channels),
-        is_further=is_further,
-    )
+    build_email = partial(build_edition_email, session, act, issue, occasion=occasion, size_limit=limit)
     return EmailDraft(
         issue=issue,
         language=language,
+        to=to,
         subject=headers.shorten_subject(subject.render(language)),
-        main=build_email(edition or default, is_copy=False),
+        main=build_email(EditionKind.public if issue.is_statement else edition or default, is_copy=False),
         copy=build_email(EditionKind.public, is_copy=True),
         addresses=addresses,
-        is_restricted=edition is None and addresses.is_public_case and not is_public,
-        earlier=tuple(build_delivery_view(act, row) for row in rows if row.issue_id == issue_id),
+        has_gone_out=any(not one.failed_at for one in attempts),
+        earlier=earlier,
         is_rehearsal=record["rehearsal"] or settings.rehearsal,
-        has_mail_server=settings.mail != "inbox",
-        sent_issue_ids=frozenset(row.issue_id for row in sent),
-        is_further=is_further,
+        has_mail_server=has_mail_server,
+        sent_issue_ids=sent_ids,
+        is_further=occasion.is_further,
     )
 
 
-def _get_repeatable_states(*, has_mail_server: bool) -> set[DeliveryState]:
-    return {DeliveryState.failed, *([DeliveryState.test_inbox] if has_mail_server else [])}
+def _was_attempted(delivery: DeliveryView, *, has_mail_server: bool) -> bool:
+    """Return False for a planned delivery, and for one to the test inbox once there is a mail server."""
+    if delivery.state is DeliveryState.prepared:
+        return delivery.is_outcome_unknown
+    return not (has_mail_server and delivery.state is DeliveryState.test_inbox)
+
+
+def _has_reply(session: Session, issue_id: str) -> bool:
+    issue_ids = {issue_id, get_original(session, get_issue_row(session, issue_id)).id}
+    replies = sa.exists().where(Response.issue_id.in_(issue_ids), Response.void_reason.is_(None))
+    return bool(session.scalar(sa.select(replies)))
+
+
+def _list_unsent(earlier: Sequence[DeliveryView], *, is_further: bool) -> list[DeliveryView]:
+    """Return the emails to repeat, because they failed or may have."""
+    unsent = (*list_failures(earlier), *list_unknown_outcomes(earlier))
+    return [one for one in unsent if one.subject and (one.is_further or not is_further)]
+
+
+def _propose_to(addresses: EarlierAddresses, unsent: Sequence[DeliveryView]) -> tuple[list[str], EditionKind]:
+    """Return the default addresses and edition. If their editions differ, the recipient edition's win."""
+    known = [addresses.last[key] for key in map(address_key, addresses.to) if key in addresses.last]
+    emails = [one for one in unsent if not one.is_copy] if unsent else []
+    to = [one.to_text for one in emails] if unsent else addresses.to
+    emails = emails or known
+    is_public = bool(emails) and all(one.is_public_edition for one in emails)
+    left_out = {address_key(one.to_text) for one in emails if one.is_public_edition and not is_public}
+    edition = EditionKind.public if is_public else EditionKind.addressee
+    return [address for address in to if address_key(address) not in left_out], edition
 
 
 def find_printed_address(draft: EmailDraft) -> str:
     """Return the email address in the letter's head, for a first email. It is a guess for staff to check."""
     sections = get_own_sections(draft.issue.editions[0].projection, draft.language)
-    address = "" if draft.earlier else find_delivery_email(sections)
-    return "" if address_key(address) in draft.addresses.copies else address
+    return "" if draft.earlier or draft.has_gone_out else find_delivery_email(sections)
 
 
 def propose_email(draft: EmailDraft) -> dict[str, Any]:
@@ -153,23 +194,20 @@ def propose_email(draft: EmailDraft) -> dict[str, Any]:
 
     Every enclosure is attached, even if it does not fit, so that none is left out unnoticed.
     After a failure, start from that email, so that only the address needs correcting. A further email goes
-    to the addresses that already have the letter, with only those of its enclosures that were not emailed.
+    to the first delivery's addresses, with only those of the letter's enclosures that they were not emailed.
     """
-    unsent = [
-        one
-        for one in (*list_failures(draft.earlier), *draft.unknown_outcomes)
-        if one.subject and (one.is_further or not draft.is_further)
-    ]
+    unsent = _list_unsent(draft.earlier, is_further=draft.is_further)
     again = draft.is_further or any(one.is_further for one in unsent)
-    to = [one.to_text for one in unsent if not one.is_copy] if unsent else draft.addresses.to
-    cc = [one.to_text for one in unsent if one.is_copy] if unsent else draft.addresses.cc
+    cc = [one.to_text for one in unsent if one.is_copy]
     # The recipient edition's note may name companies that the public edition omits.
     notes = {(one.is_copy, one.is_public_edition): one.cover_note for one in unsent}
+    note, copy_note = notes.get((False, draft.main.edition is EditionKind.public)), notes.get((True, True))
+    to_keys = set(map(address_key, draft.to))
     digests = {file.digest for one in unsent for file in one.exhibit_files}
     emailed = {
         file.digest
         for one in draft.earlier
-        if again and not (one.is_copy or one.failed_at)
+        if again and address_key(one.to_text) in to_keys and not one.failed_at
         for file in one.exhibit_files
     }
     enclosures = {
@@ -178,11 +216,11 @@ def propose_email(draft: EmailDraft) -> dict[str, Any]:
         if file.is_printed and file.exhibit.is_enclosure
     }
     return {
-        "to": [address for address in to if again or not was_sent(draft, address)],
+        "to": [address for address in draft.to if again or not was_sent(draft, address)],
         "cc": [address for address in cc if again or not was_sent(draft, address)],
         "subject": unsent[0].subject if unsent else draft.subject,
-        "note": notes.get((False, draft.main.edition is EditionKind.public), draft.main.note),
-        "copy_note": notes.get((True, True), draft.copy.note),
+        "note": draft.main.note.update(note) if note else draft.main.note.text,
+        "copy_note": draft.copy.note.update(copy_note) if copy_note else draft.copy.note.text,
         "exhibits": [
             file.exhibit.number
             for file in draft.main.exhibit_pdfs
@@ -192,11 +230,11 @@ def propose_email(draft: EmailDraft) -> dict[str, Any]:
 
 
 def was_sent(draft: EmailDraft, address: str, *, is_reviewed: bool = True) -> bool:
-    repeatable = _get_repeatable_states(has_mail_server=draft.has_mail_server)
+    """Return whether the address has this letter. Unless *is_reviewed*, an unknown outcome counts."""
     return address_key(address) in {
-        address_key(delivery.to_text)
-        for delivery in draft.earlier
-        if delivery.subject
-        and delivery.state not in repeatable
-        and not (is_reviewed and delivery.is_outcome_unknown)
+        address_key(one.to_text)
+        for one in draft.earlier
+        if one.subject
+        and _was_attempted(one, has_mail_server=draft.has_mail_server)
+        and not (one.failed_at or (is_reviewed and one.is_outcome_unknown))
     }

@@ -40,18 +40,23 @@ class LetterEmailForm(Form):
     to = StringField(_l("To"), [Length(max=4_000)], render_kw=_EMAIL_LIST_ATTRS)
     cc = StringField(_l("Cc (optional)"), [Length(max=4_000)], render_kw=_EMAIL_LIST_ATTRS)
     subject = StringField(_l("Subject"), [InputRequired()])
-    note = TextAreaField(_l("Cover note"), [InputRequired()])
+    note = TextAreaField(_l("Cover note"))
     copy_note = TextAreaField(_l("Note for copies"))
     exhibits = SelectMultipleField(
         _l("Also attach"), coerce=int, validate_choice=False, option_widget=CheckboxInput()
     )
+    new_readers = SelectMultipleField(
+        _l("Send the recipient edition to"), validate_choice=False, option_widget=CheckboxInput()
+    )
+    accept_withheld = BooleanField(_l("Send the sealed PDF anyway"))
     again = BooleanField(_l("Send again"))
     seen = HiddenField()
     """The `portal.correspondence.email_draft.EmailDraft.version` that the page showed."""
     default_note = HiddenField()
     """The cover note that the page offered, from which the user's edits can be told."""
-    earlier_note = HiddenField()
-    """An edited note that could not be carried over to this edition. It is shown but not sent."""
+    default_copy_note = HiddenField()
+    offered = HiddenField()
+    """The numbers of the exhibits that the page offered, separated by spaces."""
 
 
 class DispatchForm(Form):

@@ -1,6 +1,6 @@
 """Email an issued letter to its recipient.
 
-To and Cc get separate emails, as do addresses in To that get different editions. Each email is queued once
+To and Cc get separate emails, each with one edition, one note and one set of files. Each email is queued once
 for each of its addresses, so that a refusal or a bounce concerns exactly one delivery. For Microsoft Graph,
 the queue joins those messages into one request. `portal.correspondence.email_outcomes` records each outcome.
 """
@@ -18,7 +18,7 @@ from portal import db
 from portal.audit.hold import require_no_hold
 from portal.campaigns import service as campaigns
 from portal.campaigns import sharing
-from portal.campaigns.secrets import PUBLIC, SecretSearch
+from portal.campaigns.secrets import PUBLIC, RECIPIENT
 from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import (
@@ -29,11 +29,13 @@ from portal.core.permissions import Permission
 from portal.correspondence import validators
 from portal.correspondence.dto import DeliveryView, build_delivery_view
 from portal.correspondence.edition_email import EditionEmail
+from portal.correspondence.edition_files import EditionFile
 from portal.correspondence.email_draft import EmailDraft, build_draft, propose_email, was_sent
 from portal.correspondence.models import Delivery, DeliveryChannel, DeliveryState
 from portal.correspondence.service import hide_secret_entry, log_delivery
 from portal.identity.people.email_addresses import address_key
 from portal.letters import service as letters
+from portal.letters.current_copy import render_copy_in_transaction
 from portal.letters.installation import Installation
 from portal.letters.record.schema import EditionKind
 from portal.notifications import headers, outbox
@@ -51,9 +53,8 @@ _MAX_GRAPH_SUBJECT_LENGTH: Final = 255
 class LetterEmail:
     """An email from staff. An item of ``to`` or ``cc`` may hold several addresses. None means the default.
 
-    ``cc`` has a default only if ``to`` is None too. ``edition`` overrides what the To addresses got before.
-    ``copy_note`` replaces ``note`` for copies, and for any other address that does not get the draft's
-    edition. ``exhibits`` has the numbers of the exhibits whose PDFs to attach.
+    ``cc`` has a default only if ``to`` is None too. ``edition`` and ``note`` are for To, and ``copy_note`` is
+    for Cc. ``exhibits`` has the numbers of the exhibits whose PDFs to attach.
     """
 
     to: Sequence[str] | None = None
@@ -63,6 +64,20 @@ class LetterEmail:
     edition: EditionKind | None = None
     exhibits: Collection[int] | None = None
     copy_note: str | None = None
+    new_readers: Collection[str] | None = None
+    """The `EmailDraft.list_new_readers` that staff confirmed. If None, ``edition`` confirms them all."""
+    accept_withheld: bool = False
+    """Confirms `EditionEmail.warning`."""
+
+
+@dataclass(frozen=True)
+class _OutgoingEmail:
+    addresses: list[str]
+    subject: str
+    note: str
+    content: EditionEmail
+    files: Sequence[EditionFile]
+    is_copy: bool
 
 
 def send_letter(
@@ -81,10 +96,9 @@ def send_letter(
     the letter is not in force, is too large, or has been emailed to one of the addresses without failing.
     *again* allows the last of these, as a further email. With *seen*, `ValidationError` asks for it.
     An email whose outcome is unknown is repeated only with *seen*, which shows that a person decided to.
-    Raise `ValidationError` for exhibits that the edition cannot enclose or that do not fit.
 
-    An email with the public edition gets the default subject if the given one may mention a secret, and the
-    actor must keep any such passage in its note, or in an enclosure that the letter does not print.
+    Raise `ValidationError` for whatever could not go as it was entered, and for an unanswered question.
+    Each email's subject, note and unprinted enclosures are checked for secrets, for its own reader.
     """
     require_permission(act, Permission.delivery_record)
     require_no_hold(session)
@@ -93,20 +107,57 @@ def send_letter(
     if seen not in {None, draft.version}:
         raise Conflict(
             msg(
-                "Nothing was sent, because this letter’s deliveries or attachments have changed since you "
-                "opened the page. Check them before you send."
+                "Nothing was sent, because this letter’s deliveries, signatories or attachments have changed "
+                "since you opened the page. Check the notes and files before you send."
             )
         )
+    proposed = propose_email(draft)
     given = {name: value for name, value in vars(email).items() if value is not None}
-    values: dict[str, Any] = propose_email(draft) | ({} if email.to is None else {"cc": ()}) | given
+    values: dict[str, Any] = proposed | ({} if email.to is None else {"cc": ()}) | given
     to, cc = _validate_recipients(draft, values["to"], values["cc"])
     if not again:
         _require_unsent(draft, [*to, *cc], is_reviewed=seen is not None)
     longest = _MAX_GRAPH_SUBJECT_LENGTH if house.current().settings.uses_graph else _MAX_SUBJECT_LENGTH
     subject = validators.validate_required_text("subject", headers.to_single_line(values["subject"]), longest)
-    has_secret = SecretSearch(session, draft.issue.campaign_id, PUBLIC).find(subject)
-    subjects = {EditionKind.addressee: subject, EditionKind.public: draft.subject if has_secret else subject}
-    if missing := set(values["exhibits"]) - {file.exhibit.number for file in draft.main.exhibit_pdfs}:
+    _require_attachable(draft, values["exhibits"], has_to=bool(to))
+    emails = []
+    for addresses, content, field in ((to, draft.main, "note"), (cc, draft.copy, "copy_note")):
+        if addresses:
+            note = validators.validate_required_text(field, values[field])
+            files = _select_exhibit_files(content, values["exhibits"])
+            emails.append(_OutgoingEmail(addresses, subject, note, content, files, field == "copy_note"))
+        elif values[field].split() not in ([], proposed[field].split(), content.note.text.split()):
+            message = msg("Nobody would get this note. Enter an address for it, or delete its text.")
+            raise ValidationError([FieldError(field, message)])
+    _require_answers(email, draft.list_new_readers(to, values["exhibits"]), emails)
+    for outgoing in emails:
+        _require_shareable(session, act, draft, outgoing)
+    rows = [row for outgoing in emails for row in _queue_email(session, act, draft, outgoing, house)]
+    for row in rows:
+        log_delivery(session, act, row, "queued")
+    return tuple(build_delivery_view(act, row) for row in rows if row.issue_id == issue_id)
+
+
+def _validate_recipients(
+    draft: EmailDraft, to_entries: Sequence[str], cc_entries: Sequence[str]
+) -> tuple[list[str], list[str]]:
+    """Return the To and Cc addresses. To may be empty only once the letter has gone to its recipient."""
+    to = {address_key(address): address for address in validators.validate_addresses("to", to_entries)}
+    cc = {address_key(address): address for address in validators.validate_addresses("cc", cc_entries)}
+    if not to and not (cc and any(not one.is_copy for one in draft.earlier)):
+        raise ValidationError([FieldError("to", msg("Enter the recipient’s email address."))])
+    if both := [address for key, address in cc.items() if key in to]:
+        message = msg("Enter %(addresses)s in To or in Cc, but not in both.", addresses=", ".join(both))
+        raise ValidationError([FieldError("cc", message)])
+    if len(to) + len(cc) > MAX_ADDRESSES:
+        message = msg("Enter no more than %(n)s addresses in To and Cc together.", n=MAX_ADDRESSES)
+        raise ValidationError([FieldError("to", message)])
+    return list(to.values()), list(cc.values())
+
+
+def _require_attachable(draft: EmailDraft, numbers: Collection[int], *, has_to: bool) -> None:
+    offered = {file.exhibit.number for file in draft.main.exhibit_pdfs if has_to or file.is_printed}
+    if missing := set(numbers) - offered:
         message = msg(
             "Exhibit %(n)s cannot be attached. It is not one of your own PDFs that this edition prints "
             "in full.",
@@ -114,70 +165,64 @@ def send_letter(
         )
         raise ValidationError([FieldError("exhibits", message)])
 
-    public = [
-        one for one in to if draft.is_restricted and address_key(one) not in draft.addresses.confidential
-    ]
-    groups = (
-        ([address for address in to if address not in public], draft.main, "note", False),
-        (public, draft.copy, "copy_note", False),
-        (cc, draft.copy, "copy_note", True),
-    )
-    emails, public_notes = [], {}
-    for addresses, content, note_field, is_copy in groups:
-        if addresses:
-            note = validators.validate_required_text(note_field, values[note_field])
-            files = _select_exhibit_files(content, values["exhibits"])
-            emails.append(_OutgoingEmail(addresses, subjects[content.edition], note, content, files, is_copy))
-            if content.edition is EditionKind.public:
-                public_notes[note_field] = _get_typed_lines(note, content.note)
-                public_notes["enclosure"] = "\n".join(
-                    f"{file.name}\n{file.exhibit.file_text or ''}"
-                    for file in content.exhibit_pdfs
-                    if file.exhibit.number in values["exhibits"] and not file.is_printed
-                )
-    sharing.require_shareable(session, act, draft.issue.campaign_id, PUBLIC, public_notes)
-    rows = [row for outgoing in emails for row in _queue_email(session, act, draft, outgoing)]
-    for row in rows:
-        log_delivery(session, act, row, "queued")
-    return tuple(build_delivery_view(act, row) for row in rows if row.issue_id == issue_id)
 
-
-def _get_typed_lines(note: str, default: str) -> str:
-    """Return the lines that staff added or changed. The others only repeat what the edition shows."""
-    return "\n".join(line for line in note.splitlines() if line not in default.splitlines())
-
-
-def _validate_recipients(
-    draft: EmailDraft, to_entries: Sequence[str], cc_entries: Sequence[str]
-) -> tuple[list[str], list[str]]:
-    """Return the To and Cc addresses. One that started in Cc stays there; any other in both is in To.
-
-    To may be empty only if there are copies of a letter that has already gone to its recipient.
-    """
-    to = {address_key(address): address for address in validators.validate_addresses("to", to_entries)}
-    cc = {address_key(address): address for address in validators.validate_addresses("cc", cc_entries)}
-    if not to and not (cc and any(not one.is_copy for one in draft.earlier)):
-        raise ValidationError([FieldError("to", msg("Enter the recipient’s email address."))])
-    everyone = to | cc
-    if len(everyone) > MAX_ADDRESSES:
-        message = msg("Enter no more than %(n)s addresses in To and Cc together.", n=MAX_ADDRESSES)
-        raise ValidationError([FieldError("to", message)])
-    to = {key: address for key, address in to.items() if key not in draft.addresses.copies}
-    return list(to.values()), [address for key, address in everyone.items() if key not in to]
-
-
-def _select_exhibit_files(content: EditionEmail, numbers: Collection[int]) -> list[outbox.MailAttachment]:
+def _select_exhibit_files(content: EditionEmail, numbers: Collection[int]) -> list[EditionFile]:
     """Return those of the exhibits that the edition may enclose. Raise an error if the email is too large."""
     if content.size_error:
         raise content.size_error
     files = [file for file in content.exhibit_pdfs if file.exhibit.number in numbers]
-    if sum(file.exhibit.size for file in files) > content.room:
+    _require_room(files, content.room)
+    return files
+
+
+def _require_room(files: Sequence[EditionFile], room: int) -> None:
+    if sum(file.exhibit.size for file in files) > room:
         message = msg(
             "Only %(size)s KB of exhibits fit in the email. Select fewer, and send the others another way.",
-            size=content.room // 1024,
+            size=max(room, 0) // 1024,
         )
         raise ValidationError([FieldError("exhibits", message)])
-    return [outbox.MailAttachment(file.name, "application/pdf", file.exhibit.sha256) for file in files]
+
+
+def _require_answers(
+    email: LetterEmail, new_readers: Sequence[str], emails: Sequence[_OutgoingEmail]
+) -> None:
+    """Raise `ValidationError` for each question that *email* does not answer."""
+    problems = []
+    if email.new_readers is not None:
+        confirmed = set(map(address_key, email.new_readers))
+        if not confirmed.issuperset(map(address_key, new_readers)):
+            message = msg("Tick each address, remove it from To, or attach the public edition instead.")
+            problems.append(FieldError("new_readers", message))
+    elif new_readers and email.edition is None:
+        message = msg(
+            "The last email to %(addresses)s, if any, did not have the recipient edition. Specify “edition”.",
+            addresses=", ".join(new_readers),
+        )
+        problems.append(FieldError("edition", message))
+    warning = next(filter(None, (outgoing.content.warning for outgoing in emails)), None)
+    if warning and not email.accept_withheld:
+        message = msg("%(warning)s Confirm that you want to send it anyway.", warning=warning)
+        problems.append(FieldError("accept_withheld", message))
+    if problems:
+        raise ValidationError(problems)
+
+
+def _require_shareable(session: Session, act: Actor, draft: EmailDraft, email: _OutgoingEmail) -> None:
+    """Check what staff typed or added. The default wording only repeats what the edition shows."""
+    default = email.content.note.text.splitlines()
+    typed = "\n".join(line for line in email.note.splitlines() if line not in default)
+    texts = {
+        "subject": "" if email.subject == draft.subject else email.subject,
+        "copy_note" if email.is_copy else "note": typed,
+    }
+    files = [
+        sharing.SharedFile("exhibits", file.name, file.exhibit.file_text)
+        for file in email.files
+        if not file.is_printed
+    ]
+    reader = PUBLIC if email.content.edition is EditionKind.public else RECIPIENT
+    sharing.require_shareable(session, act, draft.issue.campaign_id, reader, texts, files)
 
 
 def _require_unsent(draft: EmailDraft, addresses: Sequence[str], *, is_reviewed: bool) -> None:
@@ -198,19 +243,16 @@ def _require_unsent(draft: EmailDraft, addresses: Sequence[str], *, is_reviewed:
         )
 
 
-@dataclass(frozen=True)
-class _OutgoingEmail:
-    addresses: list[str]
-    subject: str
-    note: str
-    content: EditionEmail
-    files: Sequence[outbox.MailAttachment]
-    is_copy: bool
-
-
-def _queue_email(session: Session, act: Actor, draft: EmailDraft, email: _OutgoingEmail) -> list[Delivery]:
+def _queue_email(
+    session: Session, act: Actor, draft: EmailDraft, email: _OutgoingEmail, house: Installation
+) -> list[Delivery]:
     """Queue a message for each address. Their keys differ only after the last colon."""
-    enclosures, prefix = email.content.enclosures, f"{outbox.COVER_NOTE}:{new_id()}"
+    content, prefix = email.content, f"{outbox.COVER_NOTE}:{new_id()}"
+    files = [outbox.MailAttachment(file.name, "application/pdf", file.exhibit.sha256) for file in email.files]
+    if content.current_copy:
+        data, name = render_copy_in_transaction(session, content.current_copy, house.files.get)
+        _require_room(email.files, content.room - len(data))
+        files.insert(0, outbox.MailAttachment(name, "application/pdf", house.files.put(data)))
     context = {
         "to": email.addresses,
         "cc": [],
@@ -219,10 +261,10 @@ def _queue_email(session: Session, act: Actor, draft: EmailDraft, email: _Outgoi
         "verify_url": draft.issue.editions[0].projection["verify_url"],
         "is_rehearsal": draft.is_rehearsal,
         "issue_id": draft.issue.id,
-        "issue_ids": [enclosure.issue_id for enclosure in enclosures],
+        "issue_ids": list(content.issue_ids),
         "exhibit_names": [file.name for file in email.files],
     }
-    exhibit_files = [{"name": file.name, "digest": file.digest} for file in email.files] or None
+    exhibit_files = [{"name": file.name, "digest": file.digest} for file in files] or None
     rows = []
     for address in email.addresses:
         key = f"{prefix}:{new_id()}"
@@ -234,12 +276,12 @@ def _queue_email(session: Session, act: Actor, draft: EmailDraft, email: _Outgoi
             language=draft.language,
             template=outbox.COVER_NOTE,
             context=context,
-            attachments=[*(enclosure.file for enclosure in enclosures), *email.files],
+            attachments=[*(enclosure.file for enclosure in content.enclosures), *files],
         )
         rows += [
             Delivery(
                 id=new_id(),
-                issue_id=enclosure.issue_id,
+                issue_id=issue_id,
                 channel=DeliveryChannel.email,
                 state=DeliveryState.queued,
                 to_text=address,
@@ -248,13 +290,13 @@ def _queue_email(session: Session, act: Actor, draft: EmailDraft, email: _Outgoi
                 message_key=key,
                 is_copy=email.is_copy,
                 subject=email.subject,
-                is_public_edition=email.content.edition is EditionKind.public,
+                is_public_edition=content.edition is EditionKind.public,
                 cover_note=email.note,
-                is_further=draft.is_further and enclosure.issue_id in draft.sent_issue_ids,
+                is_further=draft.is_further and issue_id in draft.sent_issue_ids,
                 # The other rows are the letter's supplements'.
-                exhibit_files=exhibit_files if enclosure.issue_id == draft.issue.id else None,
+                exhibit_files=exhibit_files if issue_id == draft.issue.id else None,
             )
-            for enclosure in enclosures
+            for issue_id in content.issue_ids
         ]
     session.add_all(rows)
     for row in rows:

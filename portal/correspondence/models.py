@@ -131,8 +131,12 @@ class Delivery(Base):
         comment="true if the portal emailed the public edition"
     )
     exhibit_files: Mapped[Any] = mapped_column(
-        Json, nullable=True, comment="name and digest of each exhibit's file that the portal's email attached"
+        Json,
+        nullable=True,
+        comment="name and digest of each exhibit's file that the portal's email attached",
+        info=PERMANENT_FILES,
     )
+    """Also lists the current copy, if the email had it. Nothing else refers to that file."""
     is_further: Mapped[bool | None] = mapped_column(
         comment="true if staff wrote again about a letter that had been sent"
     )

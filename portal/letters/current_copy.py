@@ -1,7 +1,7 @@
 """The current copy: an unsealed PDF of a letter's public text with today's signatories.
 
-It is built from the same addenda as the public page, and is never stored. It leaves out the works and
-exhibits, so it also serves as the short copy of a letter whose signatories have not changed.
+It is built from the same addenda as the public page, and is stored only when it is emailed. It leaves out
+the works and exhibits, so it also serves as the short copy of a letter whose signatories have not changed.
 
 Each process caches eight copies by their content, so a removed name leaves the copy at once.
 """
@@ -145,7 +145,19 @@ def render_copy(copy: CurrentCopy | None, get_file: Callable[[str], bytes]) -> t
 
 @lru_cache(maxsize=8)
 def _render(copy: CurrentCopy, get_file: Callable[[str], bytes]) -> tuple[bytes, str]:
-    record = db.fetch(_build_record, copy)
+    return _render_record(db.fetch(_build_record, copy), copy, get_file)
+
+
+def render_copy_in_transaction(
+    session: Session, copy: CurrentCopy, get_file: Callable[[str], bytes]
+) -> tuple[bytes, str]:
+    """Return what `render_copy` does, for a use case that sends the copy."""
+    return _render_record(_build_record(session, copy), copy, get_file)
+
+
+def _render_record(
+    record: Mapping[str, Any], copy: CurrentCopy, get_file: Callable[[str], bytes]
+) -> tuple[bytes, str]:
     pictures = load_record_images({**record, "exhibits": ()}, get_file)
     return render_copy_pdf(record, pictures), build_file_name(record, f" ({copy.day}).pdf")
 

@@ -128,7 +128,7 @@ def test_hints_about_withheld_names_are_shown_only_once_there_is_one(app):
         return [
             "still shows any name that was removed"
             in client.get(f"/campaigns/{issue.campaign_id}/next").text,
-            "If the subject has a withheld name" in client.get(f"/issues/{issue.id}/send").text,
+            "Unsealed copy of the letter" in client.get(f"/issues/{issue.id}/send").text,
         ]
 
     assert list_hints() == [False, False]

@@ -1,9 +1,11 @@
 """Staff's own PDF exhibits can go with the edition that prints them."""
 
 import email
+import io
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from email import policy
+from functools import partial
 
 import lxml.html
 import pytest
@@ -11,7 +13,6 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns.models import Campaign, HiddenText
-from portal.campaigns.sharing import hide
 from portal.core.actor import system_actor
 from portal.core.digest import hash_token
 from portal.core.errors import ValidationError
@@ -21,6 +22,7 @@ from portal.correspondence.edition_files import list_edition_files
 from portal.correspondence.escalation import case_file
 from portal.correspondence.letter_email import LetterEmail
 from portal.correspondence.models import Delivery
+from portal.evidence import forms as evidence_forms
 from portal.evidence import offers
 from portal.evidence import service as evidence
 from portal.evidence.enclosures import EnclosedPdf
@@ -31,6 +33,7 @@ from portal.ops.settings import store
 from tests.application.small_app import client_of, small_app
 from tests.correspondence.issued_letter import IssuedLetterFixture
 from tests.letters.world import copy_app_keys
+from tests.lib.pdf.poppler import extract_pdf_text
 from tests.notifications.relay import Relay
 from tests.support.microsoft import use_microsoft
 from tests.support.scenario_snapshots import run_or_restore
@@ -315,33 +318,27 @@ def test_hidden_later_enclosure_goes_only_with_an_edition_that_shows_its_names(o
     assert sent == {TO: [later.sha256], CC: []}
 
 
-def test_later_enclosure_with_a_name_that_the_recipient_lacks_is_not_offered(office):
+@pytest.mark.parametrize(
+    ("field", "secret"),
+    [
+        ("exhibits", "So has Company 4."),
+        ("note", "So has Company 4."),
+        pytest.param("subject", "So has Company 4.", marks=pytest.mark.variation),
+        pytest.param("exhibits", "It publishes “Walnut Canary”.", marks=pytest.mark.variation),
+    ],
+)
+def test_what_the_recipient_lacks_is_found_in_its_email(office, field, secret):
     office.issued.issue_supplement(4)
-    later = add_enclosure(office, "Company 1 has signed. So has Company 4.")
     office.send()
-    assert not is_offered(office, later, "addressee")
-    message = LetterEmail([TO], exhibits=[later.number])
-    with pytest.raises(ValidationError):
+    text = f"Company 1 has signed. {secret}"
+    message = LetterEmail(
+        [TO], **{field: [add_enclosure(office, text).number] if field == "exhibits" else text}
+    )
+    with pytest.raises(ValidationError) as error:
         office.issued.run(
             letter_email.send_letter, email=message, house=office.issued.installation, again=True
         )
-
-
-@pytest.mark.variation
-@pytest.mark.parametrize(
-    ("title", "text"),
-    [
-        ("Company 1", None),
-        ("Addendum", "Company 1 has signed."),
-        ("Company 1", "It publishes “Walnut Canary”."),
-    ],
-    ids=["unsearched file", "hidden without a secret", "withheld title"],
-)
-def test_hidden_later_enclosure_is_not_offered_in_doubt(office, title, text):
-    later = add_enclosure(office, text, title)
-    db.run(lambda session, _act: hide(session, later.campaign_id, title), office.staff)
-    office.send()
-    assert not is_offered(office, later, "addressee")
+    assert [problem.where for problem in error.value.problems] == [field]
 
 
 @pytest.mark.variation
@@ -349,10 +346,49 @@ def test_shared_later_enclosure_asks_before_it_goes_with_the_public_edition(offi
     later = add_enclosure(office, "Company 1 has signed.")
     office.send()
     office.execute(sa.delete(HiddenText))
-    (form,) = office.open("/send?again=1").xpath("//main//form")
-    data = {**dict(form.form_values()), "cc": CC, "exhibits": [later.number]}
-    asked = office.client.post(f"{office.path}/send?again=1", data=data)
+    (form,) = office.open("/send?again=1&edition=public").xpath("//main//form")
+    data = {**dict(form.form_values()), "exhibits": [later.number]}
+    asked = office.client.post(f"{office.path}/send?again=1&edition=public", data=data)
     assert (asked.status_code, "has signed." in asked.text) == (422, True)
+
+
+def test_copy_gets_no_later_enclosure(office):
+    later = add_enclosure(office, "More figures.")
+    office.send()
+    send = partial(office.issued.run, letter_email.send_letter, house=office.issued.installation, again=True)
+    with pytest.raises(ValidationError):
+        send(email=LetterEmail([], [CC], exhibits=[later.number]))
+    sent = send(email=LetterEmail([TO], [CC], exhibits=[later.number]))
+    assert [len(one.exhibit_files) for one in sent] == [1, 0]
+
+
+def test_pdf_added_from_write_again_is_recipient_only_and_returns_to_the_email(office, monkeypatch):
+    monkeypatch.setattr(
+        evidence_forms, "prepare_enclosure", lambda data, **_details: EnclosedPdf(data, "Sums")
+    )
+    office.send()
+    page = office.open("/send?again=1")
+    data = dict(page.xpath("//main//form")[0].form_values()) | {"note": "One more."}
+    office.client.post(f"{office.path}/send?again=1&keep=1", data=data)
+    (path,) = page.xpath("//a[contains(@href, '/exhibits/new')]/@href")
+    (form,) = lxml.html.fromstring(office.client.get(path).text).xpath("//main//form")
+    upload = {"title_en": "Sums", "file": (io.BytesIO(b"%PDF-1.4 sums"), "sums.pdf")}
+    back = office.client.post(path, data=dict(form.form_values()) | upload, follow_redirects=True)
+    added = db.fetch(evidence.load_exhibits, office.issued.letter.campaign_id)[-1]
+    (form,) = lxml.html.fromstring(back.text).xpath("//main//form")
+    assert (added.addressee_only, form.fields["note"].strip()) == (True, "One more.")
+    assert str(added.number) in form.xpath(".//input[@name='exhibits'][@checked]/@value")
+
+
+def test_enclosure_removed_after_issue_is_named_and_left_out_of_the_copy(office):
+    survey = office.exhibits["Survey"]
+    db.run(evidence.remove_exhibit, office.staff, exhibit_id=survey.id)
+    assert f"The sealed letter lists Exhibit {survey.number}," in office.open("/send").text_content()
+    message = LetterEmail([TO], [CC])
+    office.issued.run(letter_email.send_letter, email=message, house=office.issued.installation)
+    office.deliver()
+    ((_name, pdf),) = office.read_attachments(CC)
+    assert "Survey" not in extract_pdf_text(pdf)
 
 
 def test_edition_files_are_those_printed_whole_and_not_narrowed_since(office):

@@ -154,13 +154,13 @@ def test_lost_reply_is_left_to_staff_who_record_that_it_arrived(desk, microsoft)
     assert "may or may not" not in desk.read(desk.status)
 
 
-def test_subject_with_a_secret_goes_only_with_the_recipient_edition(desk):
-    desk.submit(desk.form, to=TO, cc=CC, subject=SECRET, note=SECRET)
-    desk.submit(desk.form, to="", cc=SECOND, subject="Fees")
-    desk.submit(f"{desk.form}?edition=public", to=THIRD, cc="", subject=SECRET)
-    default = desk.issued.run(email_draft.build_draft, house=desk.issued.installation).subject
-    subjects = {one.to_text: one.subject for one in desk.deliveries()}
-    assert subjects == {TO: SECRET, CC: default, SECOND: "Fees", THIRD: default}
+def test_subject_is_checked_for_each_reader_and_never_replaced(desk):
+    email = letter_email.LetterEmail([TO], [CC], subject=SECRET)
+    with pytest.raises(ValidationError) as error:
+        desk.issued.run(letter_email.send_letter, email=email, house=desk.issued.installation)
+    assert [problem.where for problem in error.value.problems] == ["subject"]
+    desk.submit(desk.form, to=TO, subject=SECRET, note=SECRET)
+    assert [(one.subject, one.cover_note) for one in desk.deliveries()] == [(SECRET, SECRET)]
 
 
 @pytest.mark.parametrize(
@@ -204,7 +204,7 @@ def test_default_note_does_not_double_a_full_stop(desk, monkeypatch):
     issue = replace(issue, editions=(replace(issue.editions[0], projection=record), *issue.editions[1:]))
     monkeypatch.setattr(email_draft, "get_correspondence_issue", lambda *_args, **_kwargs: issue)
     draft = desk.issued.run(email_draft.build_draft, house=desk.issued.installation)
-    assert "addressed to Nimbus AI Inc.\n" in draft.copy.note
+    assert "addressed to Nimbus AI Inc.\n" in draft.copy.note.text
 
 
 def test_chronology_marks_a_copy_and_gives_each_edition(desk):

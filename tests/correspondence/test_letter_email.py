@@ -20,13 +20,17 @@ from portal.campaigns import service as campaigns
 from portal.campaigns.letter_options import LetterOptions
 from portal.campaigns.models import Campaign
 from portal.core.actor import system_actor
+from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, NotFound, ValidationError
+from portal.core.ids import new_id
 from portal.correspondence import email_draft, email_outcomes, letter_email, service
+from portal.correspondence.demand_status import Assessment
 from portal.correspondence.letter_email import LetterEmail
 from portal.document.blocks import build_sections
 from portal.document.document import Block, BlockKind, Document
 from portal.drafting.models import Letter
 from portal.letters import service as letters
+from portal.letters import supplements
 from portal.letters.file_names import build_file_name
 from portal.letters.record.schema import EditionKind
 from portal.notifications import bounces, mailer, outbox
@@ -34,16 +38,20 @@ from portal.notifications.content import composition
 from portal.notifications.delivery import InboxMailer, deliver_due
 from portal.notifications.failures.warning import get_mail_warning
 from portal.notifications.models import Message
+from portal.ops.backup.file_refs import list_referenced_digests
+from portal.signoffs.answers.service import withdraw_signoff
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of, small_app
 from tests.correspondence.issued_letter import IssuedLetterFixture, issue_or_restore
 from tests.letters.world import copy_app_keys
+from tests.lib.pdf.poppler import extract_pdf_text
 from tests.notifications.relay import Relay
 from tests.support.correspondence.races import run_in_race
 from tests.support.scenarios.bounce_reports import make_report
 from tests.support.scenarios.mail_queue import list_message_rows
 
 TO, CC = "legal@recipient.example", "counsel@firm.example"
+PRESS = "desk@courier.example"
 
 
 def now():
@@ -73,9 +81,9 @@ class Office:
         others = sa.delete(Message).where(Message.template != outbox.COVER_NOTE)
         db.run(lambda session, _act: session.execute(others), now())
 
-    def send(self, *to, cc=(), house=None, **arguments):
+    def send(self, *to, cc=(), house=None, edition=None, **arguments):
         act = replace(self.staff, at=now().at)
-        message = LetterEmail(to or [TO], cc)
+        message = LetterEmail(to or [TO], cc, edition=edition and EditionKind(edition))
         return self.issued.run(
             letter_email.send_letter, act, email=message, house=house or self.house, **arguments
         )
@@ -173,8 +181,8 @@ def test_draft_has_us_date_and_shortened_subject(office, monkeypatch):
     issue = replace(office.letter, editions=tuple(editions))
     monkeypatch.setattr(email_draft, "get_correspondence_issue", lambda *_args, **_kwargs: issue)
     draft = office.issued.run(email_draft.build_draft, office.staff, house=office.house)
-    assert "dated November 21, 2026." in draft.main.note
-    assert "x" * 500 in draft.main.note
+    assert "dated November 21, 2026." in draft.main.note.text
+    assert "x" * 500 in draft.main.note.text
     assert len(draft.subject) == 255
     assert draft.subject.endswith(f"({issue.reference})")
 
@@ -190,7 +198,7 @@ def test_cover_note_reuses_salutation_except_in_japanese(office, monkeypatch, la
     issue = replace(office.letter, editions=tuple(editions))
     monkeypatch.setattr(email_draft, "get_correspondence_issue", lambda *_args, **_kwargs: issue)
     draft = office.issued.run(email_draft.build_draft, office.staff, house=office.house)
-    assert draft.main.note.startswith("Dear Minister\n\n") == (language == "en")
+    assert draft.main.note.text.startswith("Dear Minister\n\n") == (language == "en")
     assert email_draft.find_printed_address(draft) == "legal@lumen.example"
     assert "legal@lumen.example" not in email_draft.propose_email(draft)["to"], "a program gets no guess"
 
@@ -204,7 +212,7 @@ def test_recipient_and_copy_get_their_own_emails_once_and_bounce_is_reported(off
     reference, form = office.letter.reference, office.open_form()
     other_tab = {**office.open_form(), "to": "press@recipient.example"}
     assert f"/verify/{reference}" in form["note"]
-    form |= {"to": f'"Doe, Jane" <{TO}>', "cc": f"{CC}; {TO.upper()}", "subject": "Ours\r\nBcc: x@y.example"}
+    form |= {"to": f'"Doe, Jane" <{TO}>', "cc": f"{CC}; {CC}", "subject": "Ours\r\nBcc: x@y.example"}
     form["note"] += "\n<b>{{ 1 + 1 }}</b>"
     assert [office.client.post(office.path, data=form).status_code for _ in range(2)] == [303, 303]
     conflict = office.client.post(office.path, data=other_tab)
@@ -256,7 +264,7 @@ def test_recipient_and_copy_get_their_own_emails_once_and_bounce_is_reported(off
 
     retry = office.open_form()
     assert (retry["to"], retry["note"].split()) == (TO, form["note"].split())
-    assert office.client.post(office.path, data=retry).status_code == 303
+    assert office.client.post(office.path, data=retry | {"new_readers": TO}).status_code == 303
     office.work()
     assert (len(office.received()), office.correspondence().failures) == (2, ())
 
@@ -326,8 +334,8 @@ def test_supplement_is_attached_and_withdrawal_stops_queued_and_new_emails(offic
     assert office.correspondence(issue_id=supplement.id).is_delivered
     assert office.open_form(f"/issues/{supplement.id}/send")["to"] == ""
 
-    office.send(CC)
-    office.send("third@firm.example", issue_id=supplement.id)
+    office.send(CC, edition="addressee")
+    office.send("third@firm.example", edition="addressee", issue_id=supplement.id)
     office.issued.run(letters.withdraw_issue, reason="Settled.")
     office.discard_other_mail()
     office.work()
@@ -339,7 +347,7 @@ def test_supplement_is_attached_and_withdrawal_stops_queued_and_new_emails(offic
 
 
 @pytest.mark.integration
-def test_later_letter_starts_with_the_addresses_that_did_not_fail_unless_it_is_readdressed(office):
+def test_later_letter_starts_with_the_corrected_first_delivery_unless_it_is_readdressed(office):
     def get_addresses(issue):
         form = office.open_form(f"/issues/{issue.id}/send")
         return form["to"], form["cc"]
@@ -356,32 +364,42 @@ def test_later_letter_starts_with_the_addresses_that_did_not_fail_unless_it_is_r
     office.send(TO, mistyped, cc=[CC])
     office.work()
     assert get_addresses(office.letter) == (mistyped, "")
-    office.send(corrected)
+    office.send(corrected, edition="addressee")
+    office.send("deputy@recipient.example", edition="addressee")
     assert get_addresses(office.letter) == ("", "")
-    assert get_addresses(office.issued.issue_follow_up()) == (f"{TO}, {corrected}", CC)
+    assert get_addresses(office.issued.issue_follow_up()) == (f"{TO}, {corrected}", "")
     readdressed = office.issued.issue_follow_up(edit=lambda: store(names={"en": "Other Labs"}, email=TO))
     assert get_addresses(readdressed) == ("", "")
-    (former_copy,) = office.send(CC, issue_id=readdressed.id)
+    (former_copy,) = office.send(CC, edition="addressee", issue_id=readdressed.id)
     assert (former_copy.is_copy, former_copy.is_public_edition) == (False, False)
     store(email="desk@other.example")
     assert get_addresses(office.letter) == ("", "")
 
 
-@pytest.mark.variation
-def test_supplement_is_proposed_only_to_the_addresses_that_got_its_letter(office):
+def test_later_addressees_and_copies_are_one_offs(office):
     office.send(TO, cc=[CC])
-    follow_up = office.issued.issue_follow_up()
-    office.send(TO, "chief@recipient.example", cc=["desk@ministry.example"], issue_id=follow_up.id)
-    form = office.open_form(f"/issues/{office.issued.issue_supplement(3).id}/send")
+    office.send(PRESS, edition="public")
+    supplement = office.issued.issue_supplement(3)
+    for path in (f"{office.path}?again=1", f"/issues/{supplement.id}/send"):
+        form = office.open_form(path)
+        assert (form["to"], form["cc"]) == (TO, "")
     assert form["subject"].startswith(("Supplement: ", "【追補】"))
-    assert (form["to"], form["cc"]) == (TO, CC)
+    assert f"{PRESS} · Public edition" in office.read(office.path)
+    sent = office.issued.run(letter_email.send_letter, email=LetterEmail(), house=office.house, again=True)
+    assert describe(sent) == [(TO, False, False)]
+
+
+def list_problem_fields(office, message, **arguments):
+    with pytest.raises(ValidationError) as error:
+        office.issued.run(letter_email.send_letter, email=message, house=office.house, **arguments)
+    return [problem.where for problem in error.value.problems]
 
 
 def describe(deliveries):
     return [(one.to_text, one.is_copy, one.is_public_edition) for one in deliveries]
 
 
-def test_copy_that_failed_stays_a_copy(office):
+def test_copy_that_failed_is_proposed_again(office):
     office.relay.replies[f"RCPT TO:<{CC}>"] = "550 5.7.1 blocked"
     office.client.post(office.path, data=office.open_form() | {"to": TO, "cc": CC, "copy_note": "For you."})
     office.work()
@@ -389,35 +407,89 @@ def test_copy_that_failed_stays_a_copy(office):
     assert (retry["to"], retry["cc"], retry["copy_note"].strip()) == ("", CC, "For you.")
     office.client.post(office.path, data=retry)
     office.work()
-    office.send(CC.upper())
-    assert describe(office.correspondence().deliveries) == [
-        (TO, False, False),
-        *[(CC, True, True)] * 2,
-        (CC.upper(), True, True),
-    ]
+    assert describe(office.correspondence().deliveries) == [(TO, False, False), *[(CC, True, True)] * 2]
+
+
+def test_new_reader_of_the_recipient_edition_is_confirmed_and_gets_the_typed_note(office):
+    office.send(TO, cc=[CC])
+    assert list_problem_fields(office, LetterEmail([TO, CC]), again=True) == ["edition"]
+    again = f"{office.path}?again=1"
+    form = office.open_form(again) | {"to": f"{TO}, {CC}, {PRESS}", "note": "As you asked."}
+    asked = office.client.post(again, data=form)
+    boxes = lxml.html.fromstring(asked.text).xpath("//input[@name='new_readers'][not(@checked)]/@value")
+    assert (asked.status_code, boxes) == (422, [CC, PRESS])
+    assert office.client.post(again, data=form | {"new_readers": CC}).status_code == 422
+    assert office.client.post(again, data=form | {"new_readers": boxes}).status_code == 303
+    sent = office.correspondence().deliveries[2:]
+    assert describe(sent) == [(address, False, False) for address in (TO, CC, PRESS)]
+    assert {one.cover_note for one in sent} == {"As you asked."}
 
 
 @pytest.mark.variation
-def test_addresses_in_to_keep_their_different_editions(office):
-    docket, new = "docket@recipient.example", "new@recipient.example"
-    office.send(TO)
-    office.client.post(
-        f"{office.path}?edition=public",
-        data=office.open_form(f"{office.path}?edition=public") | {"to": docket},
-    )
-    assert f"the recipient edition goes only to {TO}." in office.read(office.path)
-    assert f"For any address other than {TO}:" in office.read(office.path)
-    sent = office.send(TO, docket, new, again=True)
-    assert describe(sent) == [(TO, False, False), (docket, False, True), (new, False, True)]
-    assert ["do not publish" in one.cover_note for one in sent] == [True, False, False]
+def test_only_addresses_with_the_recipient_edition_are_proposed_if_editions_differ(office):
+    docket = "docket@recipient.example"
+    office.send(TO, docket)
+    office.send(docket, edition="public", again=True)
+    assert office.open_form(f"{office.path}?again=1")["to"] == TO
+    office.send(TO, edition="public", again=True)
+    sent = office.issued.run(letter_email.send_letter, email=LetterEmail(), house=office.house, again=True)
+    assert describe(sent) == [(TO, False, True), (docket, False, True)]
+
+
+def test_note_or_address_that_could_not_go_as_entered_is_rejected(office):
+    office.send()
+    for message, field in (
+        (LetterEmail([], [CC], note="For you."), "note"),
+        (LetterEmail([TO], copy_note="For you."), "copy_note"),
+        (LetterEmail([TO], [TO.upper()]), "cc"),
+    ):
+        assert list_problem_fields(office, message, again=True) == [field]
+
+
+def withdraw(office, member):
+    db.run(withdraw_signoff, office.issued.member(member), round_id=office.letter.round_id, key=new_id())
+
+
+def test_withdrawal_shows_the_page_again_and_updates_the_note_of_a_retry(office):
+    form = office.open_form() | {"to": TO, "cc": CC}
+    for name in ("note", "copy_note"):
+        form[name] = f"As promised.\n\n{form[name].strip()}"
+    withdraw(office, 0)
+    refused = office.client.post(office.path, data=form)
+    assert (refused.status_code, office.states()) == (409, [])
+    form = dict(lxml.html.fromstring(refused.text).xpath("//main//form")[0].form_values())
+    for name in ("note", "copy_note"):
+        assert re.search("(?s)As promised.*1 member has withdrawn.*now has 2 signatories", form[name])
+
+    office.relay.replies[f"RCPT TO:<{TO}>"] = "550 5.1.1 no such user"
+    assert office.client.post(office.path, data=form).status_code == 303
     office.discard_other_mail()
     office.work()
-    assert [office.received(one)[-1]["To"] for one in (TO, new)] == [TO, f"{docket}, {new}"]
-    chosen = LetterEmail([docket], edition=EditionKind.addressee)
-    sent = office.issued.run(letter_email.send_letter, email=chosen, house=office.house, again=True)
-    assert describe(sent) == [(docket, False, False)]
-    sent = office.issued.run(letter_email.send_letter, email=LetterEmail(), house=office.house, again=True)
-    assert {one.to_text for one in sent} == {TO, docket, new}
+    withdraw(office, 2)
+    (retry,) = office.send("right@recipient.example", edition="addressee")
+    assert retry.cover_note.startswith("As promised.")
+    assert re.findall(r"(\d) members? ha|now has (\d)", retry.cover_note) == [("2", ""), ("", "1")]
+
+
+def test_copy_omits_a_removed_name_and_the_sealed_public_edition_needs_a_confirmation(office):
+    office.send()
+    stale = office.open_form() | {"cc": CC}
+    office.issued.run(supplements.withdraw_name, office.issued.member(0))
+    assert office.client.post(office.path, data=stale).status_code == 409
+    assert office.client.post(office.path, data=office.open_form() | {"cc": CC}).status_code == 303
+    office.discard_other_mail()
+    office.work()
+    (pdf,) = attachments(office.received(CC)[0]).values()
+    assert re.findall(r"Company \d", extract_pdf_text(pdf)) == ["Company 2"]
+    assert digest_bytes(pdf) in db.read(list_referenced_digests, office.staff, where=db.PERMANENT_FILES)
+
+    assert list_problem_fields(office, LetterEmail([PRESS], edition=EditionKind.public)) == [
+        "accept_withheld"
+    ]
+    path = f"{office.path}?edition=public"
+    assert "withheld after it was issued: Company 0" in office.read(path)
+    form = office.open_form(path) | {"to": PRESS, "accept_withheld": "y"}
+    assert office.client.post(path, data=form).status_code == 303
 
 
 @pytest.mark.both_databases
@@ -430,9 +502,9 @@ def test_further_email_asks_for_a_reply_and_leaves_the_first_delivery(office):
     before = office.correspondence()
     assert again in office.client.get(f"{case}/next").text
     form = office.open_form(again)
-    assert (form["to"], form["cc"], form["subject"]) == (TO, CC, f"Further to our letter: {first_subject}")
+    assert (form["to"], form["cc"], form["subject"]) == (TO, "", f"Further to our letter: {first_subject}")
     assert ["your reply" in form[name] for name in ("note", "copy_note")] == [True, False]
-    assert office.client.post(again, data=form).status_code == 303
+    assert office.client.post(again, data=form | {"cc": CC}).status_code == 303
     office.work()
     after = office.correspondence()
     assert (after.deliveries[:2], after.demands) == (before.deliveries, before.demands)
@@ -443,6 +515,10 @@ def test_further_email_asks_for_a_reply_and_leaves_the_first_delivery(office):
         office.read(f"{case}/correspondence").count(f"Further email about {office.letter.reference} sent")
         == 2
     )
+    reply = {"received_at": now().at, "from_text": "Counsel", "summary": "No."}
+    assessed = {one.demand.number: Assessment.refused for one in after.demands}
+    office.issued.run(service.record_response, replace(office.staff, at=now().at), assessed=assessed, **reply)
+    assert "your reply" not in office.open_form(again)["note"]
 
 
 @pytest.mark.variation
@@ -466,13 +542,14 @@ def test_repeated_address_needs_one_confirmation_and_failed_further_email_can_be
 
 
 @pytest.mark.variation
-@pytest.mark.parametrize("channel", ["post", "web_form"])
-def test_further_email_follows_a_letter_that_was_sent_another_way(office, channel):
+def test_further_email_after_another_way_of_sending_asks_for_the_edition(office):
     path = f"/issues/{office.letter.id}/deliveries/new"
-    office.client.post(path, data=office.open_form(path) | {"channel": channel})
+    office.client.post(path, data=office.open_form(path) | {"channel": "web_form"})
     supplement = office.issued.issue_supplement(3)
-    (email,) = office.send(again=True)
-    assert (email.is_further, email.is_public_edition) == (True, channel == "web_form")
+    assert list_problem_fields(office, LetterEmail([TO]), again=True) == ["edition"]
+    (email,) = office.send(PRESS, edition="public", again=True)
+    assert email.is_further
+    assert office.open_form(f"{office.path}?again=1")["to"] == ""
     assert not any(one.is_further for one in office.correspondence(issue_id=supplement.id).deliveries)
 
 
@@ -528,7 +605,7 @@ def test_delivery_stays_queued_until_accepted_and_fails_without_its_file_or_mess
 
     db.run(lambda session, _act: outbox.delete_messages_to(session, [TO]), now())
     mailer.configure_mailer(replace(mailer.get_mailer(), files=None))
-    office.send(CC)
+    office.send(CC, edition="addressee")
     office.work()
     assert office.states() == ["failed", "failed"]
     assert office.received(CC) == []
@@ -644,7 +721,6 @@ def test_entries_survive_switching_the_edition_until_the_letter_is_sent(office):
     form["note"] = form["note"].replace("do not publish", "never name Otter or publish")
     office.client.post(f"{office.path}?keep=1", data=form)
     switched = office.open_form(public)
-    assert switched["note"].strip() == default
-    assert "never name Otter" in switched["earlier_note"]
+    assert switched["note"].strip() == form["note"]
     assert office.client.post(public, data=switched).status_code == 303
     assert office.open_form(public)["subject"] != "Our filing"

@@ -52,54 +52,56 @@ class Preparing(RequestModel):
 class OutgoingLetter(RequestModel):
     """The emails that take a letter to its recipient. Omitted fields are as Send to recipient proposes them.
 
-    Cc gets a separate email with the public edition. An address that started in Cc stays there.
+    Cc gets a separate email with the public edition. No address may be in both `to` and `cc`.
     """
 
     to: Annotated[
         _Addresses | None,
         Field(
             max_length=letter_email.MAX_ADDRESSES,
-            description="Default: the addresses that failed, or else the stored and earlier ones.",
+            description="Default: the addresses that failed, or else those of the first delivery to this "
+            "recipient, or else the stored one.",
         ),
     ] = None
     cc: Annotated[
         _Addresses | None,
-        Field(max_length=letter_email.MAX_ADDRESSES, description="Has a default only if `to` is omitted."),
+        Field(
+            max_length=letter_email.MAX_ADDRESSES,
+            description="Default: if `to` is omitted, the copies that failed.",
+        ),
     ] = None
     subject: Annotated[
-        str | None,
-        Field(
-            description="Default: the letter's subject and reference. An email with the public edition uses "
-            "the default if this may reveal a withheld name or title."
-        ),
+        str | None, Field(description="For both emails. Default: the letter's subject and reference.")
     ] = None
     note: Annotated[str | None, Field(description="Plain text. Default: the portal's cover note.")] = None
-    copy_note: Annotated[
-        str | None,
-        Field(
-            description="Replaces `note` for Cc. If `edition` is omitted and the case has used both "
-            "editions in To, it also does so for the To addresses that get the public one."
-        ),
-    ] = None
+    copy_note: Annotated[str | None, Field(description="The note for Cc, which never gets `note`.")] = None
     edition: Annotated[
         EditionKind | None,
         Field(
-            description="The edition for To. By default, each address keeps its edition, and a new one gets "
-            "`public` if any To address of the case did, or else `addressee`."
+            description="The edition for To. Default: the one that the default addresses last got, or else "
+            "`addressee`. Once anything has been sent, it is required before anything recipient-only goes to "
+            "an address whose last email was not the recipient edition."
         ),
     ] = None
+    accept_withheld: Annotated[
+        bool,
+        Field(
+            description="Send the sealed public edition even if it shows a name or exhibit that was withheld "
+            "after sealing. Cc gets the current copy instead, unless the letter is a finished PDF."
+        ),
+    ] = False
     exhibits: Annotated[
         list[Annotated[int, Field(ge=1, le=100_000), ACCEPT_WHOLE_FLOAT]] | None,
         Field(
             description="The numbers of the exhibits to attach. Default: every enclosure. Each "
-            "email gets those of its edition."
+            "email gets those of its edition, and only To gets one that the letter does not print."
         ),
     ] = None
     again: Annotated[
         bool,
         Field(
             description="Send a further email, also to addresses that have the letter. By default, it asks "
-            "for a reply and attaches the letter's enclosures that have not been emailed."
+            "for a reply, unless there is one, and attaches the enclosures that have not been emailed."
         ),
     ] = False
 

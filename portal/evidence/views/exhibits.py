@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from flask import Blueprint, render_template, request, send_file
+from flask import Blueprint, render_template, request, send_file, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import gettext as _
 from wtforms import TextAreaField
@@ -80,15 +80,19 @@ def index(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/campaigns/<campaign_id>/exhibits/new", Permission.exhibit_add, methods=("GET", "POST"))
 def new(campaign_id: str) -> ResponseReturnValue:
-    """Add an exhibit."""
+    """Add an exhibit. With ``email``, a letter's ID, return to Write again for that letter."""
     act = current_actor()
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
-    form = ExhibitForm()
+    issue_id = request.args.get("email")
+    form = ExhibitForm(addressee_only=bool(issue_id))
+    email = {"issue_id": issue_id, "again": 1, "edition": request.args.get("edition")}
+    endpoint = "correspondence.send" if issue_id else "evidence.index"
+    back: dict[str, Any] = email if issue_id else {"campaign_id": campaign_id}
     if form.validate_on_submit():
         if "preview" in request.form:
             return _send_cleaned(form)
         if form.chosen_version == "neither":
-            return flash_and_redirect(_added_message([]), "evidence.index", campaign_id=campaign_id)
+            return flash_and_redirect(_added_message([]), endpoint, **back)
         with form.catch_errors(ValidationError, inline=False):
             exhibit = db.run(
                 service.add_exhibit,
@@ -98,8 +102,15 @@ def new(campaign_id: str) -> ResponseReturnValue:
                 **form.read_exhibit(),
             )
             message = msg("Exhibit %(n)s added.", n=exhibit.number)
-            return flash_and_redirect(message, "evidence.index", campaign_id=campaign_id)
-    page = render_template("evidence/new.html", campaign=campaign, form=form, problems=form.problems)
+            return flash_and_redirect(message, endpoint, **back, added=exhibit.number if issue_id else None)
+    page = render_template(
+        "evidence/new.html",
+        campaign=campaign,
+        form=form,
+        problems=form.problems,
+        back=url_for(endpoint, **back),
+        is_for_email=bool(issue_id),
+    )
     return page, form.status_code
 
 

@@ -90,7 +90,7 @@ class FollowUpPublicFiling(_IssuedLetterJob):
         self.send_by_api()
 
     def check(self):
-        assert self.list_sent() == [(TO, "To", "public"), (CC, "Cc", "public")]
+        assert self.list_sent() == [(TO, "To", "public")]
 
 
 class NameAnotherRecipient(_IssuedLetterJob):

@@ -41,7 +41,7 @@ def test_late_signer_approves_the_whole_file_and_the_supplement_cites_it(site, t
     assert f"Revision:{number}" in read_pages(approval)[2]
     assert "社名の掲載" in read_pages(approval)[0]
     assert "字句修正" not in read_pages(approval)[0]
-    note = db.read(build_draft, staff, issue_id=issued.issue.id, house=house).main.note
+    note = db.read(build_draft, staff, issue_id=issued.issue.id, house=house).main.note.text
     assert f"verification number is {issued.issue.reference}" in note
     assert "dated" not in note
     signoff = scenario.sign(2).signoff
