@@ -330,15 +330,10 @@ def test_hidden_later_enclosure_goes_only_with_an_edition_that_shows_its_names(o
 def test_what_the_recipient_lacks_is_found_in_its_email(office, field, secret):
     office.issued.issue_supplement(4)
     office.send()
-    text = f"Company 1 has signed. {secret}"
-    message = LetterEmail(
-        [TO], **{field: [add_enclosure(office, text).number] if field == "exhibits" else text}
-    )
-    with pytest.raises(ValidationError) as error:
-        office.issued.run(
-            letter_email.send_letter, email=message, house=office.issued.installation, again=True
-        )
-    assert [problem.where for problem in error.value.problems] == [field]
+    value = add_enclosure(office, secret).number if field == "exhibits" else secret
+    (form,) = office.open("/send?again=1").xpath("//main//form")
+    asked = office.client.post(f"{office.path}/send?again=1", data=dict(form.form_values()) | {field: value})
+    assert (asked.status_code, "keep_passages" in asked.text) == (422, True)
 
 
 @pytest.mark.variation
