@@ -121,6 +121,15 @@ class StageMove(Base):
 append_only(StageMove.__table__)
 
 
+class CampaignSource(Base):
+    """A campaign from which a letter was copied. See `portal.campaigns.secrets.list_inherited_terms`."""
+
+    __tablename__ = "campaign_source"
+
+    campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
+    source_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
+
+
 class HiddenText(Base):
     """A text that staff typed and that members cannot read. See `portal.campaigns.sharing`."""
 

@@ -17,9 +17,10 @@ from typing import Any, Final, Literal
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.campaigns.case_facts import LISTS, OFFERS, TEXTS, TITLES
 from portal.campaigns.choices import list_name_removals, load_choices
-from portal.campaigns.models import Campaign, Participation
+from portal.campaigns.models import Campaign, CampaignSource, Participation
 from portal.campaigns.signing_rounds import list_printed_exhibits, select_signed_lists
 from portal.lib.mentions import Mention, Term, TermIndex
 from portal.lib.title_keys import fold
@@ -64,13 +65,15 @@ class SecretSearch:
 
     A text may repeat the titles and sentences of the sealed letters and of staff's exhibits in the reader's
     edition. One for members may also repeat the letters that were sent for signature.
-    See also `TermIndex.find` and `list_terms`.
+    A search that *can_omit* what it finds, without asking anyone, ignores `list_inherited_terms`.
+    So does one for a text that *is_exhibit*. See also `TermIndex.find` and `list_terms`.
     """
 
     session: Session
     campaign_id: str
     reader: Reader = MEMBERS
     is_exhibit: bool = False
+    can_omit: bool = False
 
     def find(self, value: Any, *, is_title: bool = False) -> list[Mention]:
         """Return the passages of a string or JSON *value* that may reveal a secret."""
@@ -85,6 +88,8 @@ class SecretSearch:
         session, campaign_id = self.session, self.campaign_id
         edition = "addressee" if self.reader == RECIPIENT else "public"
         secret, public = list_terms(session, campaign_id, edition=edition, is_exhibit=self.is_exhibit)
+        if not (self.can_omit or self.is_exhibit):
+            secret += list_inherited_terms(session, campaign_id)
         if not secret:
             return []
         letters = list_letter_documents(session, campaign_id, sealed_only=self.reader.kind != "members")
@@ -95,6 +100,25 @@ class SecretSearch:
             names = (term for term in secret if not (term.is_title or term.owner_ids.isdisjoint(removed)))
             indexes.append(TermIndex(names, (term for term in public if not term.is_title)))
         return indexes
+
+
+def record_source(session: Session, campaign_id: str, source_id: str) -> None:
+    """Record that a letter of the campaign is a copy of one in the campaign *source_id*."""
+    if source_id != campaign_id:
+        session.merge(CampaignSource(campaign_id=campaign_id, source_id=source_id))
+
+
+def list_inherited_terms(session: Session, campaign_id: str) -> tuple[Term, ...]:
+    """Return what is not public in the cases from which this one's letters were copied, however indirectly.
+
+    Use them only to ask staff or an officer, because an omission would reveal the earlier choice. Index them
+    with this case's public terms, so that one lapses where this case shows it.
+    """
+    case_ids = [campaign_id]
+    for case_id in case_ids:
+        sources = db.list_related(session, CampaignSource.campaign_id, case_id)
+        case_ids.extend(sorted({row.source_id for row in sources}.difference(case_ids)))
+    return tuple(term for source_id in case_ids[1:] for term in list_terms(session, source_id)[0])
 
 
 def quote_exhibits(exhibits: Iterable[Mapping[str, Any]]) -> list[Any]:
@@ -177,7 +201,7 @@ class _Sources:
     allowed: frozenset[str]
 
 
-@lru_cache(maxsize=2)
+@lru_cache(maxsize=4)  # Two editions, and the sources of a copy.
 def _split_titles(sources: _Sources) -> tuple[list[Term], list[Term]]:
     """Return the secret titles and the public ones."""
     is_listed = dict(sources.is_listed)

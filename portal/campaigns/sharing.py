@@ -215,7 +215,7 @@ def is_publishable(session: Session, campaign_id: str, value: Any) -> bool:
 
 def build_publishable_check(session: Session, campaign_id: str) -> Callable[[Any], bool]:
     """Return `is_publishable` for several texts of one page. It reads the secrets only once."""
-    search = SecretSearch(session, campaign_id, PUBLIC_PAGES)
+    search = SecretSearch(session, campaign_id, PUBLIC_PAGES, can_omit=True)
 
     def check(value: Any) -> bool:
         return not is_hidden(session, campaign_id, value) and all(

@@ -49,7 +49,7 @@ def list_texts_to_check(session: Session, act: Actor, *, campaign_id: str) -> li
         if problems or is_hidden:
             exempt_id = None if text.reader_id else sharing.find_exempt_id(session, campaign_id, text.key)
             names = load_member(session, exempt_id).names if exempt_id else None
-            is_dropped = text.is_public and not all(problem.is_guess for problem in problems)
+            is_dropped = text.is_public and not sharing.is_publishable(session, campaign_id, text.content)
             items.append(_Item(text, problems, is_hidden or is_dropped, names))
     return items
 

@@ -185,6 +185,7 @@ def accept_offer(session: Session, act: Actor, /, *, offer_id: str, files: FileS
         data=files.get(row.sha256 or ""),
         file_name=row.file_name,
         files=files,
+        is_offer=True,
         **{**row.texts, "captured_at": row.captured_at, **changes},
     )
     row.exhibit_id = exhibit.id

@@ -27,7 +27,7 @@ from portal.campaigns.sharing import (
     unhide,
     was_exhibit_text_kept,
 )
-from portal.campaigns.signing_rounds import has_issued_letter, list_staying_exhibits, prints_exhibits_as_shown
+from portal.campaigns.signing_rounds import list_staying_exhibits, prints_exhibits_as_shown
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes, digest_of
@@ -130,6 +130,7 @@ def add_exhibit(
     work: str | None = None,
     addressee_only: bool = False,
     enclosure: EnclosedPdf | None = None,
+    is_offer: bool = False,
 ) -> ExhibitView:
     """Add an exhibit. Its file is stored before the row is committed.
 
@@ -140,7 +141,8 @@ def add_exhibit(
     is None, the letter states no capture time.
 
     A PDF that `prepare_enclosure` takes for an enclosure is cleaned. Pass its result as *enclosure*, so that
-    the transaction does not wait for that.
+    the transaction does not wait for that. A text that may mention a secret is hidden until staff share it,
+    unless the exhibit *is_offer*: a member's evidence follows its consent.
 
     Raise `ValidationError` for invalid input, including a file that does not match *sha256*.
     """
@@ -183,7 +185,10 @@ def add_exhibit(
     session.add(row)
     session.flush()
     _log_file_event(session, act, "evidence:exhibit:added", row)
-    _hide_new_secrets(session, act, row, {**texts, "file_name": row.file_name, "file_text": row.file_text})
+    if not is_offer:
+        _hide_new_secrets(
+            session, act, row, {**texts, "file_name": row.file_name, "file_text": row.file_text}
+        )
     return _to_view(row)
 
 
@@ -250,7 +255,8 @@ def edit_exhibit(
         row.edited_at = act.at
     session.flush()
     log.append(session, act, "evidence:exhibit:edited", row.id, details)
-    _hide_new_secrets(session, act, row, changes)
+    if not row.offered_by:
+        _hide_new_secrets(session, act, row, changes)
     return _to_view(row)
 
 
@@ -305,9 +311,7 @@ def map_sent_texts(session: Session, campaign_id: str, sent: Sequence[Mapping[st
 
 
 def _hide_new_secrets(session: Session, act: Actor, row: Exhibit, texts: Mapping[str, Any]) -> None:
-    """Until a letter is issued, an exhibit belongs to the draft, which all signers share."""
-    if _to_view(row).offered_by or not has_issued_letter(session, row.campaign_id):
-        return
+    """Hide staff's new *texts* that may mention a secret, unless a letter was sent with the same ones."""
     staying = list_staying_texts(session, row.campaign_id)
     may_be_omitted = not prints_exhibits_as_shown(session, row.campaign_id)
     for key, text in map_exhibit_texts(texts).items():

@@ -9,7 +9,6 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
-from portal.campaigns.sharing import list_secret_terms
 from portal.core.actor import Actor
 from portal.drafting import service as drafting
 from portal.members.member_merge import map_merged_ids
@@ -50,13 +49,6 @@ def copy_with_settings(
     drafts.store_signers(session, letter.id, _list_signers(session, act, original, merged))
     terms.copy_terms(session, act, source_id=letter_id, letter_id=letter.id, merged=merged)
     return letter
-
-
-def list_withheld_terms(session: Session, letter_id: str) -> list[str]:
-    """Return the names and titles in the letter's text that its case withholds. Show them only to staff."""
-    revision = drafting.load_latest_revision(session, letter_id)
-    campaign_id = drafting.load_letter(session, letter_id).campaign_id
-    return list_secret_terms(session, campaign_id, revision and revision.document.as_json())
 
 
 def _list_signers(

@@ -9,6 +9,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.campaigns.models import HiddenText
 from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
@@ -105,6 +106,12 @@ def test_offer_is_private_and_takes_no_number_until_accepted(case):
         )
     with pytest.raises(Conflict, match="already exhibit 5"):
         accept(case, offer(case))
+
+
+def test_accepting_an_offer_hides_no_text(case):
+    case.vote()
+    accept(case, offer(case), work=WORK)
+    assert db.fetch(lambda session: session.query(HiddenText).count()) == 0
 
 
 def test_officer_who_acts_for_a_member_sees_only_its_offers(case):

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.secrets import record_source
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
@@ -204,7 +205,11 @@ def copy_letter(
     if is_readdressed and document.pdf:
         document = replace(document, pdf=None, sections=dict.fromkeys(document.languages, ()))
     text = _drop_recipient_blocks(document) if readdress and is_readdressed else document
-    return _add_own_letter(session, act, campaign_id, text, {} if text == document else {"readdressed": True})
+    letter = _add_own_letter(
+        session, act, campaign_id, text, {} if text == document else {"readdressed": True}
+    )
+    record_source(session, campaign_id, original.campaign_id)
+    return letter
 
 
 def _drop_recipient_blocks(document: Document) -> Document:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -50,6 +50,8 @@ class EditionTerms:
     """The exhibits that an earlier letter omitted."""
     file_texts: Mapping[int, str] | None = None
     """The text of each enclosure, by exhibit number."""
+    inherited: TermIndex = _NO_TERMS
+    """The secrets of the cases that letters were copied from. They raise questions, and omit nothing."""
 
     def search_exhibit(self, exhibit: Mapping[str, Any], field: str, *, stays: bool = False) -> list[Mention]:
         """Return the mentions in one *field* that the case's letters have not already shown."""
@@ -67,10 +69,13 @@ def load_edition_terms(
     letter: Letter,
     sealed: Iterable[Letter],
     standing: Sequence[Letter] = (),
+    *,
+    inherited: Collection[Term] = (),
 ) -> EditionTerms:
     """Return the terms for *letter*. What the *sealed* letters show stays shown, unless it is now secret.
 
-    *standing* has those that were not withdrawn or replaced, oldest first.
+    *standing* has those that were not withdrawn or replaced, oldest first. *inherited* is the result of
+    `list_inherited_terms`.
     """
     full, works = letter
     secret = {*list_terms(session, campaign_id, edition=edition.value)[0]}
@@ -107,8 +112,11 @@ def load_edition_terms(
         file_texts=map_file_texts(session, campaign_id) if full["exhibits"] else None,
         blanked=[exhibit for earlier in standing for exhibit in _list_blanked(earlier[0], edition)],
         staying=TermIndex(
-            secret - shown if in_exhibits else (), shown, [own_text, earlier_texts, quote_exhibits(printed)]
+            {*secret, *inherited} - shown if full["exhibits"] else (),
+            shown,
+            [own_text, earlier_texts, quote_exhibits(printed)],
         ),
+        inherited=TermIndex(inherited, shown),
     )
 
 

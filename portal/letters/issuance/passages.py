@@ -88,15 +88,19 @@ class PassageReview:
         seen = set()
         questions: dict[str, dict[Mention, EditionKind]] = {}
         for edition, terms in self.terms.items():
-            for mention in terms.text.find(list_letter_texts(self.full)):
+            own, inherited = (
+                index.find(list_letter_texts(self.full)) for index in (terms.text, terms.inherited)
+            )
+            for mention in (*own, *inherited):
                 term, passage = mention.term, mention.passage
                 owner_ids = self._list_concerned(mention)
                 is_agreed = all(self._was_shown(key, mention) for key in owner_ids)
                 is_needless = mention.is_guess and terms.withholding_ids.isdisjoint(owner_ids)
-                if is_agreed or is_needless or mention.digest in seen:
+                if is_agreed or (is_needless and mention not in inherited) or mention.digest in seen:
                     continue
                 seen.add(mention.digest)
-                if self._is_promised(owner_ids) and not (mention.is_guess or uses_frozen_search(self.full)):
+                is_promised = mention in own and self._is_promised(owner_ids)
+                if is_promised and not (mention.is_guess or uses_frozen_search(self.full)):
                     kind = TermKind.work if term.is_title else TermKind.company
                     yield _refuse(
                         Disclosure(edition, "sections", kind, term.text, passage, Effect.blocks, ())

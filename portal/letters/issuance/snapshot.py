@@ -10,6 +10,7 @@ from zoneinfo import ZoneInfo
 from sqlalchemy.orm import Session
 
 from portal.campaigns.participation import list_participants
+from portal.campaigns.secrets import list_inherited_terms
 from portal.campaigns.signing_rounds import list_staying_exhibits
 from portal.core.actor import Actor
 from portal.core.i18n.messages import get_localized_text, msg
@@ -73,11 +74,15 @@ def build_reviewed_record(
     signoffs = (*frozen.signoffs, *(supporter.printed for supporter in supporters if supporter.printed))
     company_ids = {key for key, _name in list_roll_names(session, campaign_id)}
     company_ids.update(participant.member_id for participant in list_participants(session, campaign_id))
+    inherited = list_inherited_terms(session, campaign_id)
+    company_ids.update(key for term in inherited for key in term.owner_ids)
     review = PassageReview(
         full=full,
         works=works,
         terms={
-            edition: load_edition_terms(session, campaign_id, edition, (full, works), sealed, standing)
+            edition: load_edition_terms(
+                session, campaign_id, edition, (full, works), sealed, standing, inherited=inherited
+            )
             for edition in editions.list_editions(full)
         },
         signoffs={signoff.member_id: signoff for signoff in signoffs},

@@ -9,7 +9,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.campaigns.case_facts import TEXTS
-from portal.campaigns.secrets import list_terms, quote_exhibits
+from portal.campaigns.secrets import list_inherited_terms, list_terms, quote_exhibits
 from portal.campaigns.sharing import is_hidden
 from portal.campaigns.signing_rounds import list_printed_exhibits, prints_exhibits_as_shown
 from portal.core.i18n.messages import LazyMessage, msg
@@ -34,6 +34,7 @@ def note_mentions(
     if "supplements" in full:
         return
     secret, public = list_terms(session, campaign_id)
+    secret += list_inherited_terms(session, campaign_id)
     parties = [Term(name) for name in list_party_names(full)]
     asked = [
         Term(name, owner_ids=frozenset({entry["member"]}))
@@ -88,6 +89,7 @@ def _check_hidden_exhibits(
     if not private or is_statement(full["addressee"]):
         return
     secret, agreed = list_terms(session, campaign_id, edition="addressee")
+    secret += list_inherited_terms(session, campaign_id)
     printed = quote_exhibits(list_printed_exhibits(session, campaign_id))
     index = TermIndex(secret, [*map(Term, list_party_names(full)), *agreed], printed)
     for number, mentions in _search_exhibits(private, [index]).items():

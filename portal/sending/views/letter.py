@@ -73,11 +73,6 @@ def _start_letter(act: Actor, form: LetterForm) -> str | None:
         flash_problem(
             msg("Any salutation or reference for the earlier recipient was removed. Add new ones if needed.")
         )
-    if terms := db.fetch(copies.list_withheld_terms, form.copy.data or ""):
-        names = ", ".join(f"“{term}”" for term in terms)
-        flash_problem(
-            msg("The text mentions what is not public: %(names)s. Check it before you send.", names=names)
-        )
     return url_for("drafting.edit", letter_id=letter.id)
 
 

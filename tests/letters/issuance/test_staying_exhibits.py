@@ -216,3 +216,12 @@ def test_guess_is_asked_about_once_for_the_same_readers(case):
     db.run(sharing.require_shareable, staff, campaign_id, MEMBERS, {"note": first})
     assert check(second) == []
     assert len(check(second, PUBLIC_PAGES)) == len(check("『星の王国』を守る。")) == 1
+
+
+def test_exhibit_added_during_signing_is_hidden_if_it_has_a_secret(case):
+    case.vote()
+    titles = {"A film by Company 0, Inc.", "A film by Company 1, Inc."}
+    for title in sorted(titles):
+        case.add_exhibit(title)
+    shown = db.read(evidence.list_exhibits, case.manager(2), campaign_id=case.scenario.campaign_id)
+    assert titles & {view.title["en"] for view in shown} == {"A film by Company 0, Inc."}

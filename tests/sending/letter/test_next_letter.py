@@ -103,14 +103,15 @@ def test_copy_lists_a_merged_company_once(office):
 
 
 @pytest.mark.variation
-def test_copy_warns_of_every_name_that_is_not_public(site, office):
+def test_review_of_a_copy_warns_of_every_name_that_is_not_public(site, office):
     office.edit("the fees", "the fees of Acme, Inc. and Delta Ltd")
     office.send(f"ACME, Jane Smith, {JANE}\nDelta Ltd, Bob Stone, {BOB}")
     for address in (JANE, BOB):
         code_page = Visitor(site.app, address).press("Approve and sign", title="Counsel", naming="unnamed")
         code_page.enter_code("Confirm and sign")
     editor = site.post(office.staff, NEW, start="copy", copy=office.letter.id).location
-    assert "not public: “Acme, Inc.”, “Delta Ltd”." in site.get(office.staff, editor)
+    review = site.get(office.staff, editor.replace("/edit", "/review"))
+    assert "Not public in this campaign: “Acme, Inc.”, “Delta Ltd”." in review
 
 
 @pytest.mark.variation
