@@ -194,8 +194,12 @@ def update_campaign(
     if letter_options is not None:
         _store_options(session, row, _to_stored_options(letter_options, _get_issuers(row)))
     row.strict = row.strict if strict is None else strict
-    for language, text in sorted(summary.items() - row.summary.items()):
-        require_shareable(session, act, campaign_id, MEMBERS, {f"summary_{language}": text})
+    changes = {
+        f"{name}_{language}": text
+        for name, new, old in (("title", title, row.title), ("summary", summary, row.summary))
+        for language, text in sorted(new.items() - old.items())
+    }
+    require_shareable(session, act, campaign_id, MEMBERS, changes)
     row.title, row.addressee, row.summary = dict(title), dict(addressee), dict(summary)
     row.order_rule, row.search_key = order_rule, _build_search_key(title, addressee)
     log.append(session, act, "campaigns:campaign:edited", row.id, {"content": _digest_content(row)})

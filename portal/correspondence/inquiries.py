@@ -15,7 +15,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns.secrets import Reader
-from portal.campaigns.sharing import is_withheld, require_shareable
+from portal.campaigns.sharing import SharedFile, is_withheld, require_shareable
 from portal.core.actor import Actor, require_permission, require_private_access
 from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import msg
@@ -91,6 +91,11 @@ def raise_inquiry(
     if len(exhibits) > MAX_INQUIRY_EXHIBITS:
         raise ValidationError(
             [FieldError("exhibits", msg("Attach no more than %(n)s files.", n=MAX_INQUIRY_EXHIBITS))]
+        )
+    if act.is_staff:
+        files = [SharedFile("exhibits", exhibit.name) for exhibit in exhibits]
+        require_shareable(
+            session, act, campaign_id, Reader.member(member_id), {"text": text, "url": url}, files
         )
     row = Inquiry(
         id=new_id(),

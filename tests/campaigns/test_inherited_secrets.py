@@ -7,7 +7,7 @@ from portal.campaigns.participation import answer_invitation, invite_members
 from portal.campaigns.secrets import MEMBERS, PUBLIC, PUBLIC_PAGES, RECIPIENT, Reader
 from portal.campaigns.sharing import is_publishable, require_shareable
 from portal.core.actor import system_actor
-from portal.core.errors import ValidationError
+from portal.core.errors import Conflict, ValidationError
 from portal.drafting.imports.service import copy_letter
 from portal.sending.copies import copy_with_settings
 from tests.application.small_app import small_app
@@ -73,8 +73,9 @@ def test_officer_is_asked_about_the_text_but_nothing_is_omitted(case):
     case.scenario.sign(0)
     question, _in_japanese = case.list_questions()
     assert f"(owner: {NAME})" in question.message.render("en")
-    assert question.blocking
     assert TITLE in case.project()
+    with pytest.raises(Conflict, match=TITLE):
+        case.reserve()
 
 
 @pytest.mark.variation

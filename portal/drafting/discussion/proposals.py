@@ -7,6 +7,8 @@ from collections.abc import Sequence
 from sqlalchemy.orm import Session
 
 from portal.audit import log
+from portal.campaigns.secrets import MEMBERS
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.errors import FieldError, NotFound, ValidationError
@@ -65,6 +67,9 @@ def create_proposals(
     settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
     text = get_language_text(revision.document, language)
     reason = clean_comment_text(reason, "reason", may_be_empty=True)
+    if act.is_staff and audience is not Audience.staff:
+        texts = {"text": [*map(change_to_json, changes)], "reason": reason, "file": source}
+        require_shareable(session, act, letter.campaign_id, MEMBERS, texts)
     rows = []
     for change in changes:
         validate_change(text, change)

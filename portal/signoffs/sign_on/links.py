@@ -16,6 +16,8 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.secrets import PUBLIC
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.assurance import Assurance
 from portal.core.digest import hash_token
@@ -111,6 +113,9 @@ def open_link(
     if eligibility and (error := check_line(eligibility, MAX_ELIGIBILITY)):
         raise ValidationError([FieldError("eligibility", error)])
     row = session.get(SignOnLink, letter_id) or _set_token(SignOnLink(letter_id=letter_id, is_public=False))
+    if eligibility != row.eligibility:
+        campaign_id = drafting.load_letter(session, letter_id).campaign_id
+        require_shareable(session, act, campaign_id, PUBLIC, {"eligibility": eligibility})
     row.eligibility, row.is_open = eligibility, True
     row.is_public = row.is_public if is_public is None else is_public
     if row not in session or session.is_modified(row):

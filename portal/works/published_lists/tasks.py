@@ -14,6 +14,8 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns.member_emails import notify_people
+from portal.campaigns.secrets import MEMBERS
+from portal.campaigns.sharing import require_shareable
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg
@@ -112,8 +114,11 @@ def find_preview(session: Session, act: Actor, *, campaign_id: str, key: str) ->
 
 
 def enqueue_check(session: Session, act: Actor, *, upload: ListUpload) -> str:
-    """Enqueue the comparison and return the task ID."""
+    """Enqueue the comparison and return the task ID. Members will see the list's name and source."""
     require_permission(act, Permission.works_accept)
+    require_shareable(
+        session, act, upload.campaign_id, MEMBERS, {"name": upload.name, "source": upload.source}
+    )
     return tasks.enqueue_task(
         session,
         act,
