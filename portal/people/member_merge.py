@@ -113,6 +113,7 @@ def merge_members(session: Session, act: Actor, *, kept_id: str, twin_id: str, s
     if preview.moving.refusals:
         raise Conflict(preview.moving.refusals[0])
     ids = {"twin_id": twin_id, "kept_id": kept_id}
+    signoffs_member_merge.move_omissions(session, **ids)
     member_merge.move_member(session, act, **ids)
     works_member_merge.move_member(session, act, **ids)
     reassign_inquiries(session, act, **ids)

@@ -5,8 +5,10 @@ from __future__ import annotations
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.campaigns.models import Participation
 from portal.core.i18n.messages import get_localized_text, msg, msg_plural
 from portal.drafting import service as drafting
+from portal.drafting.models import Letter
 from portal.members.merge_plan import MergePlan
 from portal.signoffs.models import RollEntry, Round, RoundState, Signoff
 from portal.signoffs.rounds.queries import build_round_view
@@ -39,6 +41,26 @@ def plan_signoff_merge(session: Session, *, twin_id: str) -> MergePlan:
         answer_count or 0,
     )
     return MergePlan(blockers, (), (summary,) if answer_count else ())
+
+
+def move_omissions(session: Session, *, twin_id: str, kept_id: str) -> None:
+    """Leave the survivor out of each letter that the duplicate was unticked or dropped from.
+
+    A survivor that takes part in the case itself keeps its own place, so call this before participations
+    move. The caller checks access and locks the campaigns.
+    """
+    query = sa.select(Letter.id).where(_takes_part(twin_id), ~_takes_part(kept_id))
+    for letter_id in session.scalars(query.order_by(Letter.id)).all():
+        letter = drafting.lock_letter(session, letter_id)
+        unticked = letter.unticked | {kept_id} if twin_id in letter.unticked else letter.unticked
+        dropped = {kept_id: letter.dropped[twin_id]} if twin_id in letter.dropped else {}
+        drafting.store_omissions(session, letter_id, unticked=unticked, dropped={**letter.dropped, **dropped})
+
+
+def _takes_part(member_id: str) -> sa.Exists:
+    return sa.exists().where(
+        Participation.campaign_id == Letter.campaign_id, Participation.member_id == member_id
+    )
 
 
 def _list_unissued_rounds(session: Session, member_id: str) -> list[Round]:
