@@ -18,7 +18,7 @@ from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting import service as drafting
 from portal.drafting.discussion.policy import query_contributions
-from portal.drafting.follow_ups import list_supplement_ids
+from portal.drafting.follow_ups import list_active_letters, list_supplement_ids
 from portal.drafting.imports.addressees import is_japanese
 from portal.letters.signer_summary import find_letter_withdrawal
 from portal.lib.company_names import get_exact_key
@@ -36,11 +36,11 @@ from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import APPROVALS, Decision
 from portal.signoffs.requests import overview
 from portal.signoffs.requests.obstacles import map_obstacles
-from portal.signoffs.requests.service import get_case_signers
 from portal.signoffs.requests.signer_fields import list_status_details
 from portal.signoffs.rounds.earlier_signers import find_earlier_answers, find_objectors
 from portal.signoffs.rounds.outstanding import list_withdrawn_ids
 from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
+from portal.signoffs.rounds.roll import build_reachable_roll
 from portal.signoffs.signed_works.confirmation import find_unsigned_lists
 from portal.status import board_queries, progress
 from portal.status.answer_labels import label_answer, rank_by_attention
@@ -205,9 +205,6 @@ def load_all_companies(
         lines = list({line.member_id: line for line in (*lines, *rows)}.values())
     if planned := _list_planned(session, status):
         _add_planned(lines, contacts, planned)
-        # A company that has a signer in the case, but none for this letter, will not be asked.
-        holders = get_case_signers(session, status.campaign.id)
-        lines = [line for line in lines if contacts[line.member_id].signers or line.member_id not in holders]
         lines = list(sort_members(lines, get_order_rule_for_language(act.language)))
     return _to_board(status, lines), contacts
 
@@ -275,7 +272,25 @@ def _get_omitted_ids(session: Session, status: CampaignStatus) -> set[str]:
     dropped = set(status.letter.dropped if status.letter else ())
     if dropped and status.round:  # An earlier round still lists them.
         dropped -= {line.member_id for line in get_roll(session, status.round.id)}
-    return dropped | _get_other_letters_ids(session, status)
+    return dropped | _get_other_letters_ids(session, status) | _get_unasked_ids(session, status)
+
+
+def _get_unasked_ids(session: Session, status: CampaignStatus) -> set[str]:
+    """Return, if the case has several letters, the members that this one does not go to."""
+    letter, view = status.letter, status.round
+    if letter is None or letter.supplements:
+        return set()
+    if all(
+        row.id == letter.id or row.supplements for row in list_active_letters(session, letter.campaign_id)
+    ):
+        return set()
+    asked = set(_get_late_rounds(session, status))
+    if view:
+        asked.update(line.member_id for line in get_roll(session, view.id))
+    if view is None or status.circulation:
+        planned = [signer.member_id for signer in _list_planned(session, status) if signer.member_id]
+        asked.update(line.member_id for line in build_reachable_roll(session, letter, planned))
+    return {row.id for row in board_queries.query_names(session, letter.campaign_id)} - asked
 
 
 def _get_other_letters_ids(session: Session, status: CampaignStatus) -> set[str]:

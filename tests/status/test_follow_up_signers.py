@@ -1,4 +1,4 @@
-"""An unsent follow-up's Status shows the people who will be asked."""
+"""A follow-up's Status shows the people who are asked, or will be."""
 
 from datetime import timedelta
 
@@ -6,10 +6,12 @@ import pytest
 
 from portal import db
 from portal.correspondence.escalation.service import start_follow_up_letter
+from portal.drafting import service as drafting
 from portal.letters.issuance import service as issuance
 from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.rounds.closing import close_round
 from tests.application.small_app import client_of
+from tests.support.scenarios.unticking import FOUR
 from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_visitor import JANE, YAMADA, Visitor
 
@@ -45,3 +47,18 @@ def test_status_omits_a_company_that_declined(app, office):
     Visitor(app, "orla@boyne.example").press("Decline").press("Send answer").enter_code("Confirm and send")
     page = follow_up(app, office, view)
     assert (JANE in page, "Boyne" in page, "No signer" in page) == (True, False, False)
+
+
+@pytest.mark.variation
+def test_status_lists_only_the_companies_that_the_follow_up_asks(app, office):
+    view = office.send(FOUR, rule="1")
+    Visitor(app, "dora@delta.example").press("Decline").press("Send answer").enter_code("Confirm and send")
+    follow_up(app, office, view)
+    letter_id, _ = db.fetch(drafting.list_active_letter_ids, view.campaign_id)
+    office.letter = db.fetch(drafting.load_letter, letter_id)
+    second = office.send(f"ACME, Jane Smith, {JANE}\nBoyne, Orla Byrne, orla@boyne.example", rule="1")
+    staff, names = client_of(app, office.staff), ("Acme", "Boyne", "Delta", "Elm")
+    for round_id, expected in ((second.id, ["Acme", "Boyne"]), (view.id, ["Acme", "Delta", "Elm"])):
+        page = staff.get(f"/rounds/{round_id}").text
+        assert [name for name in names if name in page] == expected
+        assert "Not asked yet" not in page
