@@ -43,7 +43,9 @@ def publish_editorial_revision(
     latest = service.load_latest_revision(session, letter_id)
     if latest is not None:
         _update_working_copy(session, act, letter_id, latest.document, document)
-    return service.add_revision(session, act, letter, document, note=note, kind=RevisionKind.editorial)
+    revision = service.add_revision(session, act, letter, document, note=note, kind=RevisionKind.editorial)
+    _clear_unticked(session, letter, revision)
+    return revision
 
 
 def revert_working_copy(session: Session, act: Actor, *, letter_id: str, unwanted: Document) -> None:
@@ -51,7 +53,7 @@ def revert_working_copy(session: Session, act: Actor, *, letter_id: str, unwante
 
     Accepted proposals that this removes are reopened.
     """
-    service.lock_letter(session, letter_id)
+    letter = service.lock_letter(session, letter_id)
     latest = service.load_latest_revision(session, letter_id)
     if latest is None:
         return
@@ -60,6 +62,13 @@ def revert_working_copy(session: Session, act: Actor, *, letter_id: str, unwante
     elif working_copy.parse_working_copy(session, act, letter_id=letter_id) == unwanted:
         working_copy.write_working_copy(session, act, letter_id, latest.document)
     reopen_discarded(session, act, letter_id)
+    _clear_unticked(session, letter, latest)
+
+
+def _clear_unticked(session: Session, letter: service.LetterView, latest: service.RevisionView) -> None:
+    """Tick every company again once no edit is left, because they were unticked for that edit's round."""
+    if letter.unticked and working_copy.is_unedited(session, latest):
+        service.store_omissions(session, letter.id, unticked=(), dropped=letter.dropped)
 
 
 def _update_working_copy(session: Session, act: Actor, letter_id: str, old: Document, new: Document) -> None:

@@ -99,6 +99,9 @@ class Letter(Base):
     unticked: Mapped[Any | None] = mapped_column(
         Json, comment="IDs of the members that will be dropped when the letter is next sent"
     )
+    ticked_supporters: Mapped[Any | None] = mapped_column(
+        Json, comment="IDs of the earlier letters' supporters that staff chose to ask"
+    )
     dropped: Mapped[Any | None] = mapped_column(
         Json, comment="by member ID, when the letter was first sent without it (RFC 3339)"
     )

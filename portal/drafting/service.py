@@ -80,7 +80,8 @@ class LetterView:
     ``pdf_file`` is set if the working copy is a finished PDF. The working text then holds only the subject.
     ``is_issued`` is true once the letter has a reference number that is not void.
     ``unticked`` holds the members that staff took off Signers. When the letter is next sent they move to
-    ``dropped``, which has the time of that in RFC 3339.
+    ``dropped``, which has the time of that in RFC 3339. ``ticked_supporters`` holds the supporters of earlier
+    letters that staff chose to ask.
     """
 
     id: str
@@ -99,6 +100,7 @@ class LetterView:
     is_issued: bool = False
     unticked: frozenset[str] = frozenset()
     dropped: Mapping[str, str] = field(default_factory=dict)
+    ticked_supporters: frozenset[str] = frozenset()
 
     @property
     def is_editable(self) -> bool:
@@ -273,6 +275,12 @@ def store_omissions(
     """Replace `LetterView.unticked` and `LetterView.dropped`. The caller checks access and takes the lock."""
     row = session.get_one(Letter, letter_id)
     row.unticked, row.dropped = sorted(unticked) or None, dict(dropped) or None
+    session.flush()
+
+
+def store_ticked_supporters(session: Session, letter_id: str, supporter_ids: Collection[str]) -> None:
+    """Replace `LetterView.ticked_supporters`. The caller checks access and takes the lock."""
+    session.get_one(Letter, letter_id).ticked_supporters = sorted(supporter_ids) or None
     session.flush()
 
 
@@ -465,6 +473,7 @@ def _to_letter_view(session: Session, row: Letter) -> LetterView:
         is_issued=any(revision.is_issued for revision in _select_summaries(session, row.id)),
         unticked=frozenset(row.unticked or ()),
         dropped=row.dropped or {},
+        ticked_supporters=frozenset(row.ticked_supporters or ()),
     )
 
 

@@ -28,7 +28,7 @@ from portal.members.member_merge import map_merged_ids
 from portal.members.names import get_order_rule_for_language
 from portal.members.registry.membership import list_former_ids
 from portal.members.registry.service import get_association, list_members, roll_members
-from portal.sending.matching import match_signers
+from portal.sending.matching import inspect_signers, match_signers
 from portal.sending.models import PlannedSigner
 from portal.sending.references import build_rows, look_up_signers, resolve_rows
 from portal.sending.signers import Signer
@@ -114,11 +114,17 @@ def copy_letter(
 
 
 def save_signers(
-    session: Session, act: Actor, *, letter_id: str, signers: Sequence[Signer], unticked: Collection[str] = ()
+    session: Session,
+    act: Actor,
+    *,
+    letter_id: str,
+    signers: Sequence[Signer],
+    unticked: Collection[str] = (),
+    supporters: Collection[str] = (),
 ) -> str:
     """Replace the letter's list of signers, and return the letter's id. Nobody is contacted.
 
-    The members in *unticked* will be dropped when the letter is next sent.
+    When the letter is next sent, the members in *unticked* are dropped and earlier *supporters* are asked.
     The signers of an issued letter go to its supplement, whose id is returned. Raises `ValidationError`.
     """
     require_permission(act, Permission.round_open)
@@ -132,6 +138,7 @@ def save_signers(
         session, letter_id, signers, [match.member.id if match.member else None for match in matches]
     )
     drafting.store_omissions(session, letter_id, unticked=unticked, dropped=letter.dropped)
+    drafting.store_ticked_supporters(session, letter_id, supporters)
     return letter_id
 
 
@@ -168,22 +175,22 @@ def list_planned_signers(session: Session, letter_id: str) -> tuple[Signer, ...]
 
 
 def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signer, ...]:
-    """Return the stored list or, if there is none, the letter's current signers.
+    """Return the stored list, and the current signer of each company that it lacks and that is still ticked.
 
     A supplement that has not been sent starts with `list_late_signers`, and a follow-up with the signers of
     the case's issued letters.
     """
     require_permission(act, Permission.round_open)
-    if planned := list_planned_signers(session, letter_id):
-        return planned
-    letter = drafting.load_letter(session, letter_id)
+    letter, planned = drafting.load_letter(session, letter_id), list_planned_signers(session, letter_id)
     if letter.supplements:
         is_sent = any(view.leads_to_letter for view in list_letter_rounds(session, letter_id))
-        return () if is_sent else list_late_signers(session, act, letter=letter)
-    entry_ids = {key: key for key in requests.list_letter_requests(session, act, letter_id=letter_id)}
-    if not entry_ids and letter.number > 1:
-        return list_continuing_signers(session, letter)
-    return _build_signers(session, letter, entry_ids)
+        return planned if planned or is_sent else list_late_signers(session, act, letter=letter)
+    asked_ids = set(requests.list_letter_requests(session, act, letter_id=letter_id))
+    if not asked_ids:
+        return planned if planned or letter.number == 1 else list_continuing_signers(session, letter)
+    if planned:
+        asked_ids -= {match.key for match in inspect_signers(session, act, letter, planned)}
+    return (*planned, *_build_signers(session, letter, {key: key for key in asked_ids}))
 
 
 def list_continuing_signers(session: Session, letter: drafting.LetterView) -> tuple[Signer, ...]:

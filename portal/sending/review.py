@@ -123,6 +123,7 @@ class Review:
                 "signers": [[match.key, match.signer.name, match.signer.email] for match in self.matches],
                 "similar": [member.id for match in self.matches for member in match.similar],
                 "roll": digest_roll(self.lines),
+                "supporters": sorted(self.letter.ticked_supporters),
                 "frame": frame.digest_frame_unsalted(self.frame),
                 **({"list": self.citable_list["check"]} if self.citable_list else {}),
                 "consents": consents.digest_consent_texts(self.consent_texts),

@@ -31,12 +31,13 @@ from portal.signoffs import tally
 from portal.signoffs.answers.earlier_choices import find_earlier_choices
 from portal.signoffs.answers.narrowing import narrow_naming
 from portal.signoffs.consents import Naming
-from portal.signoffs.dto import RoundView
+from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest
 from portal.signoffs.rounds.frame import list_issuer_ids, takes_supporters
 from portal.signoffs.rounds.queries import get_roll, get_round_row, list_letter_rounds
+from portal.signoffs.rounds.reminders import list_supporters_to_remind
 from portal.signoffs.rounds.signed_names import get_signed_roll
 from portal.signoffs.sign_on.applicants import (
     REACH,
@@ -176,6 +177,8 @@ class Queue:
     rows: Sequence[SupporterRow] = ()
     """Every supporter, starting with those that need attention. ``supporters`` has only those that count."""
     rounds: Sequence[RoundView] = ()
+    unanswered: Sequence[RollLine] = ()
+    """The supporters of earlier letters that are being asked, and have no row until they answer."""
 
     @property
     def unflagged(self) -> list[PendingRequest]:
@@ -185,14 +188,17 @@ class Queue:
 def find_queue(session: Session, act: Actor, *, letter_id: str) -> Queue | None:
     """Return the queue of a letter or of the letter that it supplements. Raises `NotFound`.
 
-    Return None unless that letter has had a link and has been sent for signature. The number of statements
-    does not depend on the number of requests or current supporters.
+    Return None unless that letter has been sent for signature, and has had a link or has asked supporters.
+    The number of statements does not depend on the number of requests or current supporters.
     """
     require_permission(act, Permission.board_read)
     if supplemented := drafting.load_letter(session, letter_id).supplements:
         letter_id = get_round_row(session, supplemented.round_id).letter_id
     link = get_link(session, act, letter_id=letter_id)
-    if link is None or not (sent_rounds := list_letter_rounds(session, letter_id)):
+    if not (sent_rounds := list_letter_rounds(session, letter_id)):
+        return None
+    asked = get_signed_roll(session, sent_rounds[0].id, supporters=True)
+    if link is None and not asked:
         return None
     original, issue = sent_rounds[0], find_live_issue(session, letter_id)
     rounds = [original, *_list_supplement_rounds(session, original, issue.reference)] if issue else [original]
@@ -201,6 +207,9 @@ def find_queue(session: Session, act: Actor, *, letter_id: str) -> Queue | None:
     rows = _load_supporter_rows(session, act, rounds)
     supporters = [row.supporter for row in rows if row.supporter.state == "signed"]
     listed = _index_names(session, rounds, rows)
+    unanswered_ids = list_supporters_to_remind(session, original, act.at).difference(
+        row.supporter.line.member_id for row in rows
+    )
     return Queue(
         original,
         gathering,
@@ -211,6 +220,7 @@ def find_queue(session: Session, act: Actor, *, letter_id: str) -> Queue | None:
         listed,
         rows,
         rounds,
+        [line for line in asked if line.member_id in unanswered_ids],
     )
 
 

@@ -35,6 +35,7 @@ from portal.sending.views.base import bp
 from portal.sending.views.signer_form import SignerEntries, SignersForm, read_picked, read_picker_input
 from portal.signoffs.requests.recipients import list_letter_signers
 from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, get_signer_fields
+from portal.signoffs.rounds.earlier_supporters import EarlierSupporter, list_earlier_supporters
 from portal.signoffs.rounds.roll import build_reachable_roll
 from portal.signoffs.sign_on.links import find_obstacle
 from portal.table_imports.tables.schema import TableField
@@ -74,6 +75,14 @@ class _Roll:
     is_fixed: bool
 
 
+@dataclass(frozen=True)
+class _Supporters:
+    """The supporters of the case's issued letters, and the IDs of those that the user has ticked."""
+
+    offered: Sequence[EarlierSupporter]
+    ticked: frozenset[str]
+
+
 @route(bp, "/drafts/<letter_id>/signers", Permission.round_open, methods=("GET", "POST"))
 def signers(letter_id: str) -> ResponseReturnValue:
     """Paste, upload or pick the people who will be asked to sign, and correct them in a table."""
@@ -98,6 +107,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
     passed_over = _keep_marked_signers(table, rows, _find_marked_signers(act, letter, entries, suggestions))
     left_out = _leave_out_unreachable(table, rows, suggestions)
     roll = _read_roll(act, letter, table, rows)
+    supporters = _read_supporters(letter, roll)
     restored = _restore_signers(table, rows, roll, suggestions)
     if outdated or passed_over or left_out or restored:
         rows = _check_table(act, letter, table)
@@ -108,7 +118,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
         problems or form.errors or outdated or passed_over or left_out or _needs_checking(form, entries, rows)
     ):
         try:
-            saved_id = _save_signers(act, letter, table.signers, roll)
+            saved_id = _save_signers(act, letter, table.signers, roll, supporters)
         except ValidationError as error:
             problems = error.problems
         else:
@@ -131,6 +141,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
         rows=rows,
         listing=listing,
         roll=roll,
+        supporters=supporters,
         hidden_fields=form.get_hidden_fields(table, entries),
         preview=_build_preview(entries),
         offers_link=not letter.supplements and not db.fetch(find_obstacle, letter_id),
@@ -156,6 +167,14 @@ def _read_roll(
     unticked.update(row.shown for row in table.get_unticked().values())
     ticked = {*request.form.getlist("stays"), *(row.result for row in rows)}
     return _Roll(member_ids, signer_ids, member_ids.intersection(unticked - ticked), is_fixed=False)
+
+
+def _read_supporters(letter: drafting.LetterView, roll: _Roll) -> _Supporters:
+    """Return the offer with the user's ticks, or with the stored ones if the page could not change them."""
+    offered = db.fetch(list_earlier_supporters, letter)
+    is_posted = request.method == "POST" and not roll.is_fixed
+    ticked = frozenset(request.form.getlist("supporters")) if is_posted else letter.ticked_supporters
+    return _Supporters(offered, ticked.intersection(line.member_id for line, _ in offered))
 
 
 def _restore_signers(
@@ -314,9 +333,18 @@ def _build_preview(entries: SignerEntries) -> ImportPreview | None:
     return replace(preview, report=report)
 
 
-def _save_signers(act: Actor, letter: drafting.LetterView, entered: Sequence[Signer], roll: _Roll) -> str:
+def _save_signers(
+    act: Actor, letter: drafting.LetterView, entered: Sequence[Signer], roll: _Roll, supporters: _Supporters
+) -> str:
     """Save the list and return the id of the letter to review. Raises `ValidationError`."""
     needs_signers = not entered and "sign_on" not in request.form
     if needs_signers and not roll.member_ids - roll.unticked:
         raise ValidationError([FieldError("lines", msg("Add at least one signer."))])
-    return db.run(save_signers, act, letter_id=letter.id, signers=entered, unticked=roll.unticked)
+    return db.run(
+        save_signers,
+        act,
+        letter_id=letter.id,
+        signers=entered,
+        unticked=roll.unticked,
+        supporters=supporters.ticked,
+    )

@@ -53,6 +53,7 @@ from portal.signoffs.requests.recipients import RequestedSigner
 from portal.signoffs.requests.stage import build_supporter_stage
 from portal.signoffs.rounds import frame, preflight, readiness
 from portal.signoffs.rounds.dropping import drop_unticked, readmit
+from portal.signoffs.rounds.earlier_supporters import ask_ticked_supporters, list_ticked_supporters
 from portal.signoffs.rounds.queries import build_round_view, get_roll, get_round_row, list_letter_rounds
 from portal.signoffs.rounds.roll import (
     Rule,
@@ -91,7 +92,7 @@ def open_round(
 
     The roll, rule, revision, frame, works submissions and consent wording are frozen with their digests.
     The frozen rule also requires the approval of each joint issuer in the frame. The supporters of earlier
-    rounds are asked to sign again, and the companies that staff unticked are dropped.
+    rounds are asked to sign again, as are those that staff ticked. Companies that they unticked are dropped.
 
     *rule* is anything that `parse_rule` accepts, with members named by id. *deadline* must be timezone-aware.
     *seal* describes the sealing key, if the caller knows it. *also* widens the roll (see
@@ -171,6 +172,7 @@ def _record_opening(
     log.append(session, act, "signoffs:round:opened", view.id, _build_log_payload(view, len(member_ids)))
     lapse_requests(session, act, view)
     _carry_over_supporters(session, act, view)
+    ask_ticked_supporters(session, act, view)
     if frame.get_assurance(view.frame) is Assurance.strict:
         _report_renamed_signers(session, act, member_ids)
     if notify:
@@ -381,7 +383,8 @@ def list_returning_supporters(session: Session, letter_id: str) -> list[RollLine
         for view in reversed(list_letter_rounds(session, letter_id) if member_ids else ())
         for line in get_signed_roll(session, view.id, supporters=True)
     }
-    return [lines[member_id] for member_id in member_ids]
+    ticked = list_ticked_supporters(session, drafting.load_letter(session, letter_id))
+    return [*(lines[member_id] for member_id in member_ids), *(line for line, _ in ticked)]
 
 
 def _list_signed_supporters(session: Session, letter_id: str) -> list[str]:

@@ -188,7 +188,7 @@ def _query_reminder_groups(round_id: str, skipped_ids: tuple[str, ...]) -> sa.Ex
 
 def list_supporters_to_remind(session: Session, view: RoundView, at: datetime) -> frozenset[str]:
     """Return the ids of the supporters that have yet to sign again and have a signer. Checks no access."""
-    if not view.accepts_answers(at) or (view.number == 1 and not view.amendments):
+    if not view.accepts_answers(at):
         return frozenset()
     has_answered = sa.exists().where(Signoff.round_id == view.id, Signoff.member_id == RollEntry.member_id)
     query = sa.select(RollEntry.member_id).where(RollEntry.round_id == view.id, ~IS_MEMBER, ~has_answered)

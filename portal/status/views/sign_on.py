@@ -56,7 +56,7 @@ class SignOnSection:
 
 
 def load_sign_on_section(act: Actor, round_: RoundView) -> SignOnSection | None:
-    """Return the pages that the query string selects, or None if the letter never had a sign-on link."""
+    """Return the pages that the query string selects, or None if the letter can have no supporters."""
     if (letter_queue := db.read(queue.find_queue, act, letter_id=round_.letter_id)) is None:
         return None
     return SignOnSection(

@@ -10,14 +10,17 @@ from portal.campaigns.participation import ensure_joined
 from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
+from portal.drafting.corrections import publish_editorial_revision
 from portal.letters import supplements
 from portal.letters.models import Issue
 from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.members.people.appointments import dismiss_signer
 from portal.members.registry.membership import set_has_left
+from portal.people.member_merge import merge_members, preview_member_merge
 from portal.rehearsal import scenario
 from portal.sending import service as sending
 from portal.sending.signers import Signer
+from portal.signoffs.corrections import edits
 from portal.signoffs.countersigning.service import countersign_letter
 from portal.signoffs.requests import dispatch
 from portal.signoffs.requests.recipients import list_letter_signers
@@ -25,6 +28,7 @@ from portal.signoffs.requests.service import request_signature
 from portal.signoffs.requests.stage import get_stage
 from portal.signoffs.requests.tokens import create_links
 from portal.signoffs.rounds.closing import cancel_round, close_round
+from portal.signoffs.rounds.roll import build_roll
 from tests.conftest import make_actor
 from tests.support.scenarios.sign_on_desk import Desk
 from tests.support.scenarios.unticking import FOUR, Unticking
@@ -201,6 +205,53 @@ def test_unticking_changes_nothing_until_the_letter_is_sent(letter):
     assert db.fetch(get_stage, letter.letter_id, letter.acme).takes_comments
     letter.send(letter.save_signers({ACME: True}))
     assert letter.list_emails() == ["signoffs/request", "signoffs/request"]
+
+
+def untick_for_edit(letter):
+    letter.office.send(FOUR)
+    letter.office.edit("keep the fees", "keep the, fees")
+    letter.save_signers({ACME: False})
+    return db.read(edits.find_edit, letter.staff, letter_id=letter.letter_id)
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize("has_further_edit", [False, True])
+def test_untick_outlives_a_correction_only_with_a_further_edit(letter, has_further_edit):
+    correction = {"document": untick_for_edit(letter).document, "note": "Typo."}
+    if has_further_edit:
+        letter.office.edit("keep", "cut")
+    db.run(publish_editorial_revision, letter.staff, letter_id=letter.letter_id, **correction)
+    assert bool(db.fetch(drafting.load_letter, letter.letter_id).unticked) == has_further_edit
+
+
+def test_untick_is_discarded_with_its_edit(letter):
+    edit = untick_for_edit(letter)
+    db.run(edits.discard_edit, letter.staff, letter_id=letter.letter_id, shown=edit.digest)
+    letter.office.edit("keep", "cut")
+    letter.send(letter.client.get(f"/drafts/{letter.letter_id}/review").text)
+    assert letter.acme in letter.roll
+    assert letter.list_emails() == ["signoffs/request", "signoffs/request"]
+
+
+@pytest.mark.parametrize("is_survivor_asked", [False, pytest.param(True, marks=pytest.mark.variation)])
+def test_drop_follows_a_merge_unless_the_survivor_was_asked(letter, is_survivor_asked):
+    letter.office.send(FOUR)
+    Visitor(letter.app).sign()
+    letter.office.edit("keep", "freeze")
+    letter.send(letter.save_signers({ACME: False}))
+    survivor = (
+        min(letter.roll)
+        if is_survivor_asked
+        else min(set(letter.office.members.values()) - letter.roll - {letter.acme})
+    )
+    if is_survivor_asked:
+        db.run(ensure_joined, letter.staff, letter.round.campaign_id, survivor)
+    ids = {"kept_id": survivor, "twin_id": letter.acme}
+    db.run(
+        merge_members, letter.staff, shown=db.read(preview_member_merge, letter.staff, **ids).digest, **ids
+    )
+    roll = db.fetch(build_roll, db.fetch(drafting.load_letter, letter.letter_id))
+    assert (survivor in {line.member_id for line in roll}) == is_survivor_asked
 
 
 def test_review_officer_and_certificate_name_the_dropped_company(letter):
