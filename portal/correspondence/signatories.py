@@ -11,10 +11,9 @@ from portal.campaigns.choices import load_choices
 from portal.campaigns.declines import has_declined
 from portal.campaigns.participation import has_joined
 from portal.drafting.service import load_letter
-from portal.letters.models import Issue
 from portal.letters.register.case_names import list_sealed_ids
 from portal.letters.register.queries import get_issue_row
-from portal.letters.register.signatures import list_signatures
+from portal.letters.register.signatures import Signature, list_signatures
 from portal.members.invitations.signers import is_current_member
 from portal.members.member_merge import list_company_ids, map_merged_ids
 
@@ -31,12 +30,13 @@ def map_signatures(session: Session, campaign_id: str) -> Mapping[str, bool]:
     for signature in list_signatures(session, *issues, with_withdrawn=True):
         if not signature.is_supporter:
             company_id = merged.get(signature.member_id, signature.member_id)
-            has_ended = signature.is_withdrawn or _is_ended_supplement(session, signature.issue)
+            has_ended = signature.is_withdrawn or _is_on_ended_supplement(session, signature)
             remains[company_id] = remains.get(company_id) or not has_ended
     return remains
 
 
-def _is_ended_supplement(session: Session, issue: Issue) -> bool:
+def _is_on_ended_supplement(session: Session, signature: Signature) -> bool:
+    issue = signature.issue
     return issue.ended_at is not None and load_letter(session, issue.letter_id).supplements is not None
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.campaigns.models import Participation
+from portal.campaigns.participation import list_participants
 from portal.core.i18n.messages import get_localized_text, msg, msg_plural
 from portal.drafting import service as drafting
 from portal.drafting.models import Letter
@@ -49,18 +49,16 @@ def move_omissions(session: Session, *, twin_id: str, kept_id: str) -> None:
     A survivor that takes part in the case itself keeps its own place, so call this before participations
     move. The caller checks access and locks the campaigns.
     """
-    query = sa.select(Letter.id).where(_takes_part(twin_id), ~_takes_part(kept_id))
-    for letter_id in session.scalars(query.order_by(Letter.id)).all():
-        letter = drafting.lock_letter(session, letter_id)
+    query = sa.select(Letter.id, Letter.campaign_id, Letter.unticked, Letter.dropped).order_by(Letter.id)
+    for row in session.execute(query).all():
+        if twin_id not in {*(row.unticked or ()), *(row.dropped or ())}:
+            continue
+        if any(one.member_id == kept_id for one in list_participants(session, row.campaign_id)):
+            continue
+        letter = drafting.lock_letter(session, row.id)
         unticked = letter.unticked | {kept_id} if twin_id in letter.unticked else letter.unticked
         dropped = {kept_id: letter.dropped[twin_id]} if twin_id in letter.dropped else {}
-        drafting.store_omissions(session, letter_id, unticked=unticked, dropped={**letter.dropped, **dropped})
-
-
-def _takes_part(member_id: str) -> sa.Exists:
-    return sa.exists().where(
-        Participation.campaign_id == Letter.campaign_id, Participation.member_id == member_id
-    )
+        drafting.store_omissions(session, letter.id, unticked=unticked, dropped={**letter.dropped, **dropped})
 
 
 def _list_unissued_rounds(session: Session, member_id: str) -> list[Round]:
