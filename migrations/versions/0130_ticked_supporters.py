@@ -5,8 +5,8 @@ from alembic import op
 
 from portal.db import Json
 
-revision = "0129"
-down_revision = "0128"
+revision = "0130"
+down_revision = "0129"
 
 
 def upgrade() -> None:
@@ -17,7 +17,7 @@ def upgrade() -> None:
 
 def downgrade() -> None:
     op.drop_column("letter", "ticked_supporters")
-    _require_revision("0120")
+    _require_revision("0129")
 
 
 def _require_revision(minimum: str) -> None:
