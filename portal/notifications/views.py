@@ -57,6 +57,7 @@ JOB_LABELS: dict[str, LazyMessage] = {
     "works.index": msg("Indexing works for search"),
     "signoffs.report_member_rename": msg("Asking a member to confirm its corrected name"),
     "signoffs.settle_ended_access": msg("Passing a former contact’s letters on"),
+    "signoffs.pass_cases": msg("Passing letters to a company’s new signer"),
     "signoffs.settle_replaced_signer": msg("Ending a former signer’s role and invitations"),
     "signoffs.report_person_rename": msg("Asking staff to verify a signer’s new name"),
     "signoffs.report_list_change": msg("Asking members to confirm a changed works list"),

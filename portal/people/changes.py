@@ -16,18 +16,18 @@ from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
-from portal.members.authority_rules import is_same_person_name
 from portal.members.invitations.contacts import has_contact_invitation, invite_corrected_contact
 from portal.members.invitations.joining import has_joined
 from portal.members.member_merge import list_company_ids
 from portal.members.people import service as people
-from portal.members.people.access import needs_step_up, remove_account
-from portal.members.people.colleagues import CompanyPerson, list_colleagues
+from portal.members.people.access import remove_account
+from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.replacement import AccountChoice, retire_signer
 from portal.members.people.signers import find_company_signer
+from portal.members.people.succession import queue_chosen_cases
 from portal.members.registry.service import enqueue_rename_job
 from portal.people.listing import PersonEntry, list_people
-from portal.signoffs.requests import holders, overview, succession
+from portal.signoffs.requests import holders, succession
 from portal.signoffs.requests.endings import settle_ending, settle_leavers
 
 
@@ -92,39 +92,6 @@ def remove_person(session: Session, act: Actor, *, member_id: str, entry_id: str
     _settle(session, act, member_id, entry, replace(passing, successor=successor))
 
 
-def list_open_cases(
-    session: Session, act: Actor, *, member_id: str, email: str
-) -> dict[str, overview.SignerView]:
-    """Return the company's cases with an open letter whose signer is not *email*, by campaign id.
-
-    If the company's signer has or was offered an account, their closed cases are included, because they
-    would keep the account for those.
-    """
-    return _list_cases(session, act, member_id, CompanyPerson(email), find_company_signer(session, member_id))
-
-
-def _list_cases(
-    session: Session, act: Actor, member_id: str, person: CompanyPerson, former: CompanyPerson | None
-) -> dict[str, overview.SignerView]:
-    key = address_key(former.email) if former and needs_step_up(session, member_id, former.email) else None
-    stages = [stage for stage in holders.list_asked_stages(session, member_id) if stage.is_open(act.at)]
-    held = holders.list_held_cases(session, member_id, act.at)
-    stages += [one.stage for one in held if one.signs and address_key(one.person.email) == key]
-    cases: dict[str, overview.SignerView] = {}
-    for stage in stages:
-        if stage.campaign_id not in cases:
-            cases[stage.campaign_id] = overview.get_signer(
-                session, act, round_id=None, letter_id=stage.letter_id, member_id=stage.entry_id or member_id
-            )
-    return {
-        campaign_id: view
-        for campaign_id, view in cases.items()
-        if view.request is None
-        or address_key(view.request.email) != address_key(person.email)
-        or (view.request.name and person.name and not is_same_person_name(view.request.name, person.name))
-    }
-
-
 def choose_signer(
     session: Session,
     act: Actor,
@@ -139,22 +106,18 @@ def choose_signer(
     person, former = people.clean_person(person), find_company_signer(session, member_id)
     people.choose_signer(session, act, member_id=member_id, person=person, keep_copied=keep_copied)
     retire_signer(session, act, member_id, former, passing.account_choice)
-    copied = {address_key(one.email) for one in list_colleagues(session, [member_id]).get(member_id, ())}
-    for campaign_id, view in _list_cases(session, act, member_id, person, former).items():
+    offered = succession.list_offered_cases(
+        session, act, member_id, former=former.email if former else "", successor=person.email
+    )
+    passed = {
+        campaign_id: case
+        for campaign_id, case in succession.list_company_cases(session, act, member_id).items()
         # The person could otherwise sign under the name of the mailbox's former reader.
-        has_same_mailbox = view.request and address_key(view.request.email) == address_key(person.email)
-        if campaign_id in passing.campaign_ids or has_same_mailbox:
-            succession.replace_signers(
-                session,
-                act,
-                signers=[view],
-                member_id=view.stage.entry_id or member_id,
-                name=person.name,
-                email=person.email,
-                about=passing.about,
-                keep_copied=view.request is not None and address_key(view.request.email) in copied,
-                future_letters=False,
-            )
+        if case.shares_mailbox_with(person)
+        or (campaign_id in offered and campaign_id in passing.campaign_ids)
+    }
+    succession.pass_cases(session, act, member_id, person, passed.values(), about=passing.about)
+    succession.keep_signers(session, member_id, offered.keys() - passed)
     holders.correct_details(session, member_id, replace(person, title=""), person)
     settle_leavers(session, act, member_id)
 
@@ -188,3 +151,5 @@ def _settle(session: Session, act: Actor, member_id: str, entry: PersonEntry, pa
         about=passing.about,
     )
     settle_leavers(session, act, member_id)
+    if entry.is_signer and passing.successor and passing.account_choice:
+        queue_chosen_cases(session, act, member_id, None, passing.account_choice)

@@ -15,11 +15,12 @@ from portal.identity.people.service import PERSON_RENAMED_JOB
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
 from portal.members.people.access import ACCESS_ENDED_JOB
 from portal.members.people.replacement import SIGNER_REPLACED_JOB, list_members_with_leavers
+from portal.members.people.succession import NEW_SIGNER_JOB
 from portal.members.registry.service import MEMBER_RENAMED_JOB
 from portal.members.seats.authority import request_name_verification
 from portal.members.seats.service import list_person_seats
 from portal.signoffs.answers.company_names import request_name_confirmation
-from portal.signoffs.requests import dispatch, endings
+from portal.signoffs.requests import dispatch, endings, succession
 from portal.signoffs.rounds import closing, deadline_warning, progress, reminders
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.queries import list_unissued_rounds
@@ -33,6 +34,7 @@ def register_jobs(jobs: JobRegistry) -> None:
     jobs.add_handler(Lane.fast, MEMBER_RENAMED_JOB, _handle_member_renamed)
     jobs.add_handler(Lane.fast, ACCESS_ENDED_JOB, _handle_access_ended)
     jobs.add_handler(Lane.fast, SIGNER_REPLACED_JOB, _handle_signer_replaced)
+    jobs.add_handler(Lane.fast, NEW_SIGNER_JOB, _handle_new_signer)
     jobs.add_handler(Lane.fast, PERSON_RENAMED_JOB, _handle_person_renamed)
     jobs.add_periodic(
         Lane.fast,
@@ -95,6 +97,11 @@ def _handle_member_renamed(act: Actor, payload: Mapping[str, Any]) -> None:
 
 def _handle_signer_replaced(act: Actor, payload: Mapping[str, Any]) -> None:
     db.run(endings.settle_leavers, replace(act, person_id=payload["by"]), payload["member_id"])
+
+
+def _handle_new_signer(act: Actor, payload: Mapping[str, Any]) -> None:
+    if db.run(succession.pass_queued_cases, replace(act, person_id=payload["by"]), payload):
+        _handle_member_renamed(act, payload)  # A new signer has not been asked to confirm a corrected name.
 
 
 def _handle_access_ended(act: Actor, payload: Mapping[str, Any]) -> None:

@@ -261,7 +261,7 @@ def test_review_offers_to_correct_the_signers_address(app, office, acme, is_sent
 
 
 @pytest.mark.parametrize("was_invited", [True, pytest.param(False, marks=pytest.mark.variation)])
-def test_invite_all_leaves_out_a_replaced_contact_when_no_signer_remains(app, office, acme, was_invited):
+def test_replaced_contact_is_not_invited_even_if_no_signer_remains(app, office, acme, was_invited):
     if was_invited:
         invite(office, acme)
     view, bob = office.send(LINE), "bob@acme.example"
@@ -269,7 +269,8 @@ def test_invite_all_leaves_out_a_replaced_contact_when_no_signer_remains(app, of
     click(staff, staff.get(f"/rounds/{view.id}/signers/{acme}"), "Send request", name="Bob Ray", email=bob)
     db.run(people.remove_person, office.staff, member_id=acme, email=bob)
     assert JANE not in [one.email for one in db.run(invite_contacts, office.staff)]
-    assert get_status(office, acme).offers_invitation
+    assert not get_status(office, acme).offers_invitation
+    assert not db.run(invite_contacts, office.staff, member_ids=[acme])
 
 
 @pytest.mark.variation

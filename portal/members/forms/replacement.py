@@ -1,4 +1,4 @@
-"""The Remove account box of every form that replaces a company's signer."""
+"""The boxes of every form that replaces a company's signer: Remove account, and the letters to pass on."""
 
 from __future__ import annotations
 
@@ -10,10 +10,12 @@ from portal.web.forms import StepUpForm
 
 
 class ReplacementForm(StepUpForm):
-    """The fields of ``templates/members/replacement.html``. Their values are seat ids."""
+    """The fields of ``templates/members/replacement.html``."""
 
     remove_seats = SelectMultipleField(validate_choice=False)
     offered_seats = SelectMultipleField(validate_choice=False)
+    passed_cases = SelectMultipleField(validate_choice=False)
+    offered_cases = SelectMultipleField(validate_choice=False)
 
     def removes(self, seat: SeatView | None) -> bool:
         """Return True if the form was sent with Remove account ticked for *seat*."""
@@ -21,4 +23,5 @@ class ReplacementForm(StepUpForm):
 
     def get_account_choice(self) -> AccountChoice:
         """Return what staff chose."""
-        return AccountChoice(self.about, self.offered_seats.data or (), self.remove_seats.data or ())
+        cases = {key: key in (self.passed_cases.data or ()) for key in self.offered_cases.data or ()}
+        return AccountChoice(self.about, self.offered_seats.data or (), self.remove_seats.data or (), cases)

@@ -1,4 +1,4 @@
-"""Work out how far each member has got with joining. Only a replaced contact needs its own statements."""
+"""Work out how far each member has got with joining."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ from sqlalchemy.orm import Session, aliased
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
-from portal.identity.people.service import find_person, people_subquery
+from portal.identity.people.service import people_subquery
 from portal.members.invitations.revocation import can_join_without_account
 from portal.members.models import INVITATION_MESSAGE_KEY, Invitation, InvitationState, Member, Seat
-from portal.members.people.appointments import has_appointee, map_former_signers
+from portal.members.people.appointments import map_former_signers
 from portal.notifications import outbox
 
 
@@ -61,9 +61,7 @@ class JoinStatus:
     other_invitations: tuple[_Progress, ...]
     proposed_names: Mapping[str, str]
     is_replaced: bool = False
-    """Whether an invitation would go to a contact who has left, or give a replaced one the Signer role."""
-    is_former_signer: bool = False
-    """Whether the contact was replaced as the signer, and so is invited only if staff select the member."""
+    """Whether staff replaced the contact as the signer, or removed their account."""
 
     @property
     def is_about_contact(self) -> bool:
@@ -81,9 +79,7 @@ class JoinStatus:
     @property
     def needs_invitation(self) -> bool:
         """Whether "Invite all" includes the member."""
-        return (
-            self.offers_invitation and not self.is_former_signer and self.main.state is not JoinState.revoked
-        )
+        return self.offers_invitation and self.main.state is not JoinState.revoked
 
     @property
     def offers_invitation(self) -> bool:
@@ -115,21 +111,9 @@ def get_join_statuses(session: Session, act: Actor) -> dict[str, JoinStatus]:
             people[member_id] = _keep_first_per_address(people[member_id])
         main = _choose_main(people[member_id], email)
         others = tuple(person for person in people[member_id] if person.is_pending and person is not main)
-        is_former_signer = (member_id, address_key(email)) in former
-        is_replaced = is_former_signer and (
-            _has_left(session, member_id, email) or (not is_standard and has_appointee(session, member_id))
-        )
-        statuses[member_id] = JoinStatus(email, main, others, names or {}, is_replaced, is_former_signer)
+        is_replaced = (member_id, address_key(email)) in former
+        statuses[member_id] = JoinStatus(email, main, others, names or {}, is_replaced)
     return statuses
-
-
-def _has_left(session: Session, member_id: str, email: str) -> bool:
-    """Return True if the address had an account at the member, and it was removed or awaits removal."""
-    person = find_person(session, email)
-    seats = session.scalars(
-        sa.select(Seat).filter_by(member_id=member_id, person_id=person and person.id)
-    ).all()
-    return bool(seats) and all(seat.ended_at or seat.awaits_removal for seat in seats)
 
 
 def _keep_first_per_address(people: Sequence[_Progress]) -> list[_Progress]:

@@ -46,11 +46,21 @@ def clear_appointee(session: Session, member_id: str, email: str) -> None:
     session.execute(sa.delete(Appointee).filter_by(member_id=member_id, email_key=address_key(email)))
 
 
-def dismiss_signer(session: Session, member_id: str, email: str) -> None:
-    """Stop the address from being the member's signer until someone chooses it again. No access ends."""
+def dismiss_signer(session: Session, member_id: str, email: str) -> str:
+    """Stop the address from being the member's signer until someone chooses it again. No access ends.
+
+    Returns the dismissal's id.
+    """
     clear_appointee(session, member_id, email)
-    session.add(FormerSigner(id=new_id(), member_id=member_id, email_key=address_key(email)))
+    row = FormerSigner(id=new_id(), member_id=member_id, email_key=address_key(email))
+    session.add(row)
     session.flush()
+    return row.id
+
+
+def find_dismissed_address(session: Session, dismissal_id: str | None) -> str:
+    """Return a dismissal's `address_key`, or "" if the person has since been chosen again or erased."""
+    return session.scalar(sa.select(FormerSigner.email_key).filter_by(id=dismissal_id)) or ""
 
 
 def clear_dismissal(session: Session, member_id: str, email: str) -> None:

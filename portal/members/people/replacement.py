@@ -7,8 +7,8 @@ therefore marks them, which at once stops the person from answering anywhere els
 
 from __future__ import annotations
 
-from collections.abc import Collection
-from dataclasses import dataclass
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
 from typing import Final
 
 import sqlalchemy as sa
@@ -41,6 +41,8 @@ class AccountChoice:
     about: str
     offered_ids: Collection[str] = ()
     removed_ids: Collection[str] = ()
+    cases: Mapping[str, bool] = field(default_factory=dict)
+    """Whether each case that the form offered to a new signer was ticked, by "member id:campaign id"."""
 
 
 def find_signer_seat(session: Session, member_id: str, signer: CompanyPerson | None) -> SeatView | None:

@@ -14,7 +14,8 @@ from portal.members.dto import MemberView
 from portal.members.people import service as people
 from portal.members.people.access import end_access, remove_account
 from portal.members.people.replacement import AccountChoice, retire_signer
-from portal.members.people.signers import appoint_signer, is_company_signer
+from portal.members.people.signers import appoint_signer, get_company_signers, is_company_signer
+from portal.members.people.succession import queue_all_cases
 from portal.members.registry import service as registry
 from portal.members.registry.export import get_member_cells
 from portal.members.registry.membership import set_has_left
@@ -60,6 +61,7 @@ def store_review(
     _validate_decisions(review)
     new, changed = review.list_companies("new"), review.list_companies("changed")
     changed_ids = set()
+    signers = get_company_signers(session, [company.member.id for company in changed if company.member])
     for company in changed:
         if company.member and company.update:
             apply = _apply_with_other_signer if company.people.has_other_signer else _apply_with_contact
@@ -69,6 +71,8 @@ def store_review(
                 session, act, replace(company.member, left_at=None), company.update.row, company.people, about
             )
             changed_ids.add(company.member.id)
+            if company.people.signer:
+                queue_all_cases(session, act, company.member.id, signers.get(company.member.id))
     people.add_companies(
         session, act, [(_with_signer(one.new, one.people), one.people.copied) for one in new]
     )

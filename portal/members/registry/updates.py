@@ -13,6 +13,8 @@ from portal.members.dto import MemberView
 from portal.members.models import Colleague
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.service import replace_colleagues
+from portal.members.people.signers import find_company_signer, is_company_signer
+from portal.members.people.succession import queue_all_cases
 from portal.members.registry.service import edit_member
 from portal.members.registry.validation import MemberRow
 
@@ -33,7 +35,7 @@ def update_member(
     With *contact_signs*, a new contact address signs even if the name is the same. See `edit_member` for the
     other arguments.
     """
-    key = address_key(member.contact_email)
+    key, former = address_key(member.contact_email), find_company_signer(session, member.id)
     is_listed = any(address_key(person.email) == key for person in colleagues or ())
     copied_contact = session.scalar(sa.select(Colleague).filter_by(member_id=member.id, email_key=key))
     if colleagues is not None:
@@ -44,7 +46,7 @@ def update_member(
         replace_colleagues(
             session, act, member_id=member.id, people=colleagues, contact_email=row.contact_email, about=about
         )
-    return edit_member(
+    updated = edit_member(
         session,
         act,
         member_id=member.id,
@@ -55,3 +57,6 @@ def update_member(
         # A former address that is now listed as a colleague's was not a mistake.
         is_correction=False if contact_signs or (is_listed and not copied_contact) else None,
     )
+    if key != address_key(row.contact_email) and is_company_signer(session, member.id, row.contact_email):
+        queue_all_cases(session, act, member.id, former)
+    return updated

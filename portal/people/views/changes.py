@@ -35,11 +35,12 @@ from portal.people import changes
 from portal.people.listing import PersonEntry, list_people
 from portal.people.views.base import bp
 from portal.signoffs.answers.signer_names import find_signer_to_confirm
+from portal.signoffs.requests import succession
 from portal.signoffs.requests.holders import list_asked_stages, list_companies_of, list_unissued_signatures
 from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.requests.stage import Stage, build_round_stage
 from portal.signoffs.service import list_open_rounds
-from portal.signoffs.views.signers import describe_case
+from portal.signoffs.views.signers import describe_case, describe_offered_cases
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.layout import LANGUAGE_NAMES
@@ -234,9 +235,11 @@ def choose_signer(member_id: str) -> ResponseReturnValue:
         form.email.data = entry.person.email
     elif not form.is_submitted():
         _suggest_contact(form, db.read(get_member, act, member_id=member_id))
-    cases = db.read(changes.list_open_cases, act, member_id=member_id, email=entry.key if entry else "")
-    form.offer_cases([view.stage for view in cases.values()])
     former = next((other for other in people if other.is_signer and other is not entry), None)
+    addresses = {"former": former.key if former else "", "successor": entry.key if entry else ""}
+    cases = db.read(succession.list_offered_cases, act, member_id, **addresses).values()
+    form.offer_cases([case.view.stage for case in cases])
+    form.changes_roles |= any(case.view.needs_step_up for case in cases)
     form.offer_account(member_id, former)
     form.keep_copied.data &= not form.removes(form.signer_seat)
     if form.validate_on_submit():
@@ -337,6 +340,7 @@ def _render(
         form=form,
         entry=entry,
         action=_get_form_url(member_id, entry.id if entry else None),
+        vacant=describe_offered_cases(member_id, None) if entry and entry.is_signer else {},
         signed=[one.stage for one in signatures if entry and address_key(one.email) == entry.key],
         **context,
     )

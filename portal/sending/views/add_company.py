@@ -32,6 +32,7 @@ from portal.signoffs.dto import RoundView
 from portal.signoffs.forms.future_letters import FutureLettersForm
 from portal.signoffs.quorum.rules import LocalizedName
 from portal.signoffs.requests import service as requests
+from portal.signoffs.views.signers import describe_offered_cases
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_errors import to_form_errors
@@ -83,6 +84,7 @@ def add_signer(round_id: str) -> ResponseReturnValue:
     needs_step_up = db.fetch(requests.needs_step_up, view.campaign_id)
     problems: tuple[FieldError, ...] = ()
     status, question, signer, seat, missing = 422, None, None, None, None
+    cases: dict[str, str] = {}
     if not (form.name.data or form.email.data) and (signer := _find_signer(act, view.letter_id, form)):
         form.name.data, form.email.data, status = signer.name, signer.email, 200
         missing = _find_missing_name(
@@ -93,13 +95,14 @@ def add_signer(round_id: str) -> ResponseReturnValue:
             db.read(service.inspect_added_signer, act, round_id=round_id, signer=form.get_signer())
         )
         form.asked.data = match.signer.company
-        seat = _find_replaced_seat(match)
+        seat, cases = _describe_replaced(match, view.campaign_id)
         choice = form.get_account_choice() if form.future_letters.data else None
         missing = _find_missing_name(view, match)
         must_prompt = missing and form.missing_name_of.data != missing.key and not match.problems
+        is_unseen = choice and ((seat and seat.id not in choice.offered_ids) or cases.keys() - choice.cases)
         if match.similar:
             status, question = 200, match
-        elif must_prompt or (choice and seat and seat.id not in choice.offered_ids):
+        elif must_prompt or is_unseen:
             status, signer = 200, match.signer
         else:
             try:
@@ -123,8 +126,9 @@ def add_signer(round_id: str) -> ResponseReturnValue:
             else:
                 return flash_and_redirect(_describe_result(match), "status.show", round_id=round_id)
     context = {"round": view, "form": form, "problems": problems, "needs_step_up": needs_step_up}
+    context |= {"seat": seat, "cases": cases}
     page = render_template(
-        "sending/add_signer.html", question=question, suggested=signer, seat=seat, missing=missing, **context
+        "sending/add_signer.html", question=question, suggested=signer, missing=missing, **context
     )
     return page, status
 
@@ -134,11 +138,13 @@ def _find_missing_name(view: RoundView, match: Match) -> MissingName | None:
     return None if match.similar else find_missing_company_name(match, tuple(view.subject))
 
 
-def _find_replaced_seat(match: Match) -> SeatView | None:
-    """Return the account of the member's signer, if someone else was entered."""
+def _describe_replaced(match: Match, campaign_id: str) -> tuple[SeatView | None, dict[str, str]]:
+    """Return the account and the other cases of the member's signer, if someone else was entered."""
     if match.member is None or db.fetch(is_company_signer, match.key, match.signer.email):
-        return None
-    return db.fetch(find_signer_seat, match.key, db.fetch(find_company_signer, match.key))
+        return None, {}
+    usual = db.fetch(find_company_signer, match.key)
+    cases = describe_offered_cases(match.key, usual, besides=[campaign_id])
+    return db.fetch(find_signer_seat, match.key, usual), cases
 
 
 def _find_signer(act: Actor, letter_id: str, form: AddSignerForm) -> Signer | None:

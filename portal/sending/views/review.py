@@ -78,6 +78,7 @@ from portal.signoffs.models import Visibility
 from portal.signoffs.quorum import builder
 from portal.signoffs.quorum.rules import NO_MINIMUM, RULE_PRESETS, describe_quorum_rule, parse_rule
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.outdated_signers import list_outdated_signers
 from portal.signoffs.rounds.earlier_signers import list_dropped_companies
 from portal.signoffs.rounds.frame import takes_supporters
 from portal.signoffs.rounds.opening import list_returning_supporters
@@ -85,7 +86,7 @@ from portal.signoffs.rounds.queries import find_carried_round, list_letter_round
 from portal.signoffs.rounds.terms import RoundTerms
 from portal.signoffs.sign_on import links
 from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields
-from portal.signoffs.views.signers import suggest_correction
+from portal.signoffs.views.signers import describe_offered_cases, suggest_correction
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.form_errors import to_form_errors
@@ -121,7 +122,9 @@ def review(letter_id: str) -> ResponseReturnValue:
             sent_round, AWAITING_ADDITION_MESSAGE if awaits_countersigning else service.ALREADY_SENT_MESSAGE
         )
     form = saved_form = _build_form(act, letter_review, None)
-    if not (letter_review.lines or saved_form.sign_on.data):
+    people = [(match.key, match.signer.email) for match in letter_review.matches]
+    has_questions = db.fetch(list_outdated_signers, letter_review.letter.campaign_id, people)
+    if has_questions or not (letter_review.lines or saved_form.sign_on.data):
         return redirect(url_for("sending.signers", letter_id=letter_id), 303)
     if request.method == "POST" and {"keep", "name_of"} & set(request.args):
         store_entries(letter_review)
@@ -552,6 +555,12 @@ def _describe_signers(act: Actor, letter_review: Review) -> dict[str, Any]:
         "uncertain": [match for match in letter_review.matches if match.similar],
         "newcomers": db.read(service.list_newcomers, act, review=letter_review),
         "typed_signers": typed_signers,
+        "offered_cases": {
+            typed.match.key: describe_offered_cases(
+                typed.match.key, typed.usual, besides=[letter.campaign_id]
+            )
+            for typed in typed_signers
+        },
         "address_corrections": corrections,
         "colleagues": db.fetch(list_copied_names, letter_review),
         "offers_copies": _offers_copies(letter_review),

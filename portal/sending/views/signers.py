@@ -38,6 +38,7 @@ from portal.signoffs.requests.signer_fields import SIGNER_DETAILS, get_signer_fi
 from portal.signoffs.rounds.earlier_supporters import EarlierSupporter, list_earlier_supporters
 from portal.signoffs.rounds.roll import build_reachable_roll
 from portal.signoffs.sign_on.links import find_obstacle
+from portal.signoffs.views.signer_questions import load_signer_questions
 from portal.table_imports.tables.schema import TableField
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -111,13 +112,15 @@ def signers(letter_id: str) -> ResponseReturnValue:
     restored = _restore_signers(table, rows, roll, suggestions)
     if outdated or passed_over or left_out or restored:
         rows = _check_table(act, letter, table)
-    problems = entries.list_problems
+    signer_questions = load_signer_questions(letter.campaign_id, _list_addresses(rows))
+    problems = (*entries.list_problems, *(signer_questions.problems if form.is_continuing else ()))
     if len(table.signers) > MAX_SIGNERS:
         problems += (FieldError("", TOO_MANY_SIGNERS),)
     if form.is_continuing and not (
         problems or form.errors or outdated or passed_over or left_out or _needs_checking(form, entries, rows)
     ):
         try:
+            signer_questions.save()
             saved_id = _save_signers(act, letter, table.signers, roll, supporters)
         except ValidationError as error:
             problems = error.problems
@@ -135,6 +138,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
         problems=problems,
         offered=offered,
         outdated=outdated,
+        signer_questions=signer_questions,
         passed_over=passed_over,
         left_out=left_out,
         emptied=db.fetch(list_emptied_signers, letter.id) if request.method == "GET" else (),
@@ -148,6 +152,10 @@ def signers(letter_id: str) -> ResponseReturnValue:
     )
     is_rejected = problems or form.errors or (form.is_continuing and any(row.has_error for row in rows))
     return page, 422 if is_rejected else 200
+
+
+def _list_addresses(rows: Sequence[CheckedRow]) -> list[tuple[str, str]]:
+    return [(row.result, row.match.signer.email) for row in rows]
 
 
 def _check_table(act: Actor, letter: drafting.LetterView, table: SignerTable) -> list[CheckedRow]:

@@ -17,6 +17,7 @@ from portal.members.people.appointments import dismiss_signer
 from portal.members.people.colleagues import CompanyPerson
 from portal.members.people.replacement import AccountChoice, retire_signer
 from portal.members.people.signers import appoint_signer, get_company_signers
+from portal.members.people.succession import queue_chosen_cases
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
 
 
@@ -43,6 +44,8 @@ def appoint_as_chosen(
             person = CompanyPerson(row.email, row.name, row.title)
             appoint_signer(session, act, company_id, person, dismiss=act.is_staff and chosen is not None)
             retire_signer(session, act, company_id, signer, account_choice)
+            if account_choice:
+                queue_chosen_cases(session, act, company_id, signer, account_choice)
 
 
 def dismiss_replaced(session: Session, act: Actor, old: SignatureRequest) -> None:

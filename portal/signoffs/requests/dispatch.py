@@ -22,6 +22,7 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LANGUAGES, msg
 from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.drafting.sent_drafts import record_sent_drafts
 from portal.drafting.service import load_letter
 from portal.identity.login.emailed_codes import MAX_WRONG_CODES
@@ -72,6 +73,8 @@ class Mailing:
     """The members whose new signer also signs future letters. None means all."""
     account_choice: AccountChoice | None = None
     """What happens to the accounts of the signers whom they replace."""
+    is_silent: bool = False
+    """Whether `replace_request` neither emails nor invites the person."""
 
 
 def select_current(letter_id: str, member_ids: Collection[str]) -> sa.Select[SignatureRequest]:
@@ -269,15 +272,28 @@ def replace_request(
         _appoint(session, act, [row], {row.member_id: existing}, mailing)
         _end_other_signers(session, act, existing, row)
     _revoke_all(session, act, [old for old in existing if old.for_works == row.for_works and not old.is_copy])
-    accounts.invite_as_needed(session, act, [row], mailing.stage, mailing.about)
+    if not mailing.is_silent:
+        accounts.invite_as_needed(session, act, [row], mailing.stage, mailing.about)
     history.recall_details(session, mailing.stage.campaign_id, [row])
     _store(session, act, [row])
     adopt_links(session, copied, row)
     if not row.for_works:
-        _hand_over(session, act, existing, row)
+        is_vacant = all(old.for_works for old in existing)
+        _hand_over(session, act, _list_lapsed(session, mailing.stage, row) if is_vacant else existing, row)
         former_signers.settle_replaced(session, act, row.member_id)
-    email_link(session, act, row)
+    if not mailing.is_silent:
+        email_link(session, act, row)
     return row
+
+
+def _list_lapsed(session: Session, stage: Stage, row: SignatureRequest) -> Sequence[SignatureRequest]:
+    """Return the company's revoked requests in the case, oldest first."""
+    query = sa.select(SignatureRequest).where(
+        is_for_case(stage.campaign_id),
+        SignatureRequest.member_id.in_(list_company_ids(session, row.member_id)),
+        SignatureRequest.revoked_at.is_not(None),
+    )
+    return session.scalars(query.order_by(SignatureRequest.id)).all()
 
 
 def _list_copies(rows: Sequence[SignatureRequest]) -> list[SignatureRequest]:
@@ -389,7 +405,8 @@ def _end_other_signers(
     replaced = [old for old in existing if old.member_id in member_ids and not old.is_copy]
     _revoke_all(session, act, [old for old in replaced if act.is_staff or not old.for_works])
     for old in replaced:
-        if act.is_staff and old.email_key != row.email_key:
+        # The worker also acts for the API, which removes no account.
+        if act.is_staff and Role.system not in act.roles and old.email_key != row.email_key:
             former_signers.remove_replaced_user(session, act, old, row)
 
 

@@ -68,6 +68,9 @@ class SignatureRequest(Base):
     link_id: Mapped[str | None] = mapped_column(
         Id, comment="the link in the email that last made the request"
     )
+    kept_id: Mapped[str | None] = mapped_column(
+        Id, comment="generated when staff last chose to leave the case with this signer"
+    )
 
     __table_args__ = (
         sa.ForeignKeyConstraint(

@@ -78,6 +78,7 @@ def request_signature(
     keep_copied: bool = False,
     future_letters: bool | None = None,
     account_choice: AccountChoice | None = None,
+    is_silent: bool = False,
 ) -> SignatureRequestView:
     """Make a person the member's signer in a letter's case, and end the earlier one's links and sessions.
 
@@ -86,13 +87,14 @@ def request_signature(
     invited as one, which needs the permission and step-up of any invitation. *about* is the binding of that
     step-up if one proof covers several signers. With *keep_copied*, the earlier signer stays copied.
     Unless *future_letters* is false, a new signer also becomes the company's. See `retire_signer` for
-    *account_choice*.
+    *account_choice*. With *is_silent*, the person gets the case without an email or an invitation.
 
     Raises `ValidationError` for an invalid name or address, or a signer's own address, and `Conflict` if a
     signer acts too late or the letter was sent again without the member.
     """
     stage = _lock_member(session, act, round_id, letter_id, member_id)
-    require_still_asked(session, stage, member_id)
+    if not is_silent:
+        require_still_asked(session, stage, member_id)
     holder = None if act.is_staff else find_person(session, email)
     if holder and holder.id == act.person_id:
         raise ValidationError([FieldError("email", _OWN_ADDRESS_MESSAGE)])
@@ -104,6 +106,7 @@ def request_signature(
         about,
         appoint=choose_appointed(member_id, future_letters=future_letters),
         account_choice=account_choice,
+        is_silent=is_silent,
     )
     row = dispatch.replace_request(session, act, invitee, mailing)
     if keep_copied:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass
 
 from flask import redirect, render_template, request, url_for
@@ -111,6 +112,7 @@ def request_signer(
                 keep_copied=form.keep_copied.data,
                 future_letters=form.future_letters.data,
                 account_choice=form.get_account_choice(),
+                kept_ids=others.keys() - set(form.cases.data or ()),
             )
             for message in uses:
                 flash_message(message)
@@ -122,6 +124,7 @@ def request_signer(
         problems=form.problems,
         uses=uses,
         usual=usual,
+        offered=describe_offered_cases(company_id, usual, besides=[signer.stage.campaign_id, *others]),
         is_supporter=db.fetch(is_supporter, company_id),
         seat=seat,
         correction=correction,
@@ -190,6 +193,21 @@ def describe_case(stage: Stage, language: str) -> str:
     """Return the subject and the recipient, which tells copies of a letter apart."""
     names = db.fetch(load_campaign, stage.campaign_id).addressee["names"]
     return " · ".join(get_localized_text(texts, language) for texts in (stage.subject, names) if texts)
+
+
+def describe_offered_cases(
+    member_id: str, former: CompanyPerson | None, *, besides: Collection[str] = ()
+) -> dict[str, str]:
+    """Return the labels of the cases that the worker can pass to a new signer, for `AccountChoice.cases`."""
+    act = current_actor()
+    cases = db.read(
+        succession.list_offered_cases, act, member_id, former=former.email if former else "", successor=""
+    )
+    return {
+        f"{member_id}:{campaign_id}": describe_case(case.view.stage, act.language)
+        for campaign_id, case in cases.items()
+        if campaign_id not in besides and not case.needs_step_up
+    }
 
 
 def _describe_follow_up(result: reminders.FollowUp) -> LazyMessage:
