@@ -86,6 +86,11 @@ class _Mailing:
         return [email for company in self.companies for email in company.emails]
 
     @property
+    def addresses(self) -> list[tuple[str, str]]:
+        """Each reader's company id and email address."""
+        return [(company.id, email.reader.email) for company in self.companies for email in company.emails]
+
+    @property
     def digest(self) -> str:
         """The digest that binds sending to the text and readers that the preview showed."""
         readers = [

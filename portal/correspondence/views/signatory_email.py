@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from flask import render_template, request
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
@@ -17,6 +19,7 @@ from portal.correspondence import signatory_email
 from portal.correspondence.views.base import bp
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
+from portal.signoffs.views.signer_questions import load_signer_questions
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
@@ -49,11 +52,13 @@ def email_signatories(campaign_id: str) -> ResponseReturnValue:
     fields = {tag: form[f"message_{tag}"] for tag in sorted(LANGUAGES, key=current_language().__ne__)}
     texts = {tag: field.data or "" for tag, field in fields.items()} if form.validate_on_submit() else {}
     message = signatory_email.SignatoryMessage(texts, form.to_unanswered.data, form.to_supporters.data)
+    preview = partial(db.read, signatory_email.preview_message, act, letter_id=letter_id, message=message)
     stale_message = None
     if request.method == "POST" and not form.errors:
         try:
             with form.catch_errors(ValidationError, Conflict, excluding=StaleDataError):
                 signatory_email.require_text(message)
+                load_signer_questions(campaign_id, preview().addresses).save()
                 if seen := request.form.get("send"):
                     count = db.run(
                         signatory_email.send_message, act, letter_id=letter_id, message=message, seen=seen
@@ -62,7 +67,7 @@ def email_signatories(campaign_id: str) -> ResponseReturnValue:
                     return flash_and_redirect(confirmation, "status.show", round_id=view.id)
         except StaleDataError:
             stale_message = signatory_email.STALE_MESSAGE
-    mailing = db.read(signatory_email.preview_message, act, letter_id=letter_id, message=message)
+    mailing = preview()
     mail, previews = mailer.refresh_mailer(), {}
     for email in mailing.emails if mailing.context["texts"] else ():
         if (language := email.reader.language) not in previews:
@@ -82,5 +87,6 @@ def email_signatories(campaign_id: str) -> ResponseReturnValue:
         mailing=mailing,
         previews=previews,
         stale_message=stale_message,
+        signer_questions=load_signer_questions(campaign_id, mailing.addresses),
     )
     return page, form.status_code

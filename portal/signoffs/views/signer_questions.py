@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from flask import request
 
 from portal import db
-from portal.core.errors import FieldError
+from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.signoffs.quorum.rules import LocalizedName
 from portal.signoffs.requests.outdated_signers import (
@@ -39,7 +39,9 @@ class _SignerQuestions:
         ]
 
     def save(self) -> None:
-        """Apply the answers. Raises `ValidationError`."""
+        """Apply the answers. Raises `ValidationError`, for example if one is missing."""
+        if self.problems:
+            raise ValidationError(self.problems)
         if choices := {
             (one.member_id, one.holder.email): self.answers[one.member_id] for one in self.signers
         }:
