@@ -42,6 +42,7 @@ class Company:
 
     def __init__(self, app, issued):
         self.app, self.issued, self.scenario = app, issued, issued.scenario
+        self.scenario.staff = self.scenario.at(self.scenario.staff, datetime.now(UTC))
         self.id, self.staff = self.scenario.member_ids[0], self.scenario.staff
         self.name = db.fetch(load_member, self.id).names["en"]
         self.client = client_for(app, self.staff.person_id)

@@ -384,9 +384,10 @@ def get_member(session: Session, act: Actor, member_id: Id) -> Member:
 def edit_member(session: Session, act: Actor, member_id: Id, body: MemberChange, if_match: IfMatch) -> Member:
     """Change the member's entry. Documents that are already signed keep the old names.
 
-    A new `contact_email` ends the old address's access and receives its letters, unless the old address is
-    among the `colleagues`. A blank one removes the contact, but ends no access until another address follows
-    it. Another `contact_name` returns 422 if a stored `contact_email` or `contact_title` is omitted.
+    A new `contact_email` receives the former signer's letters and those that have no signer. The old address
+    loses access unless it is among the `colleagues`. A blank one removes the contact, but ends no access
+    until another address follows it.
+    Another `contact_name` returns 422 if a stored `contact_email` or `contact_title` is omitted.
     A new contact becomes the signer. Repeating or correcting the contact keeps an appointed signer.
     """
     view = registry.get_member(session, act, member_id=member_id)
