@@ -1,6 +1,7 @@
 """A company's new signer, Rin, takes over the issued letter that Kana held, however the signer changed."""
 
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from types import SimpleNamespace
 
 import lxml.html
@@ -10,12 +11,14 @@ from werkzeug.datastructures import MultiDict
 from portal import db
 from portal.api.v1 import members as api
 from portal.core.errors import ValidationError
+from portal.core.permissions import Role
 from portal.correspondence.escalation.service import start_follow_up_letter
 from portal.correspondence.signatory_email import TEMPLATE
 from portal.drafting.imports.reader import import_text
 from portal.drafting.service import load_letter
+from portal.members.invitations.service import list_invitations, revoke_invitation
 from portal.members.people import service as people
-from portal.members.people.colleagues import CompanyPerson
+from portal.members.people.colleagues import CompanyPerson, get_person_entry_id
 from portal.members.people.signers import find_company_signer
 from portal.members.registry.service import load_member
 from portal.sending.drafts import create_letter, list_signers, save_signers
@@ -27,14 +30,16 @@ from portal.signoffs.rounds.closing import cancel_round
 from tests.application.small_app import small_app
 from tests.correspondence.issued_letter import issue_or_restore
 from tests.letters.world import copy_app_keys
-from tests.signoffs.requests.helpers import configure, send_request
+from tests.signoffs.requests.helpers import configure, latest_token, send_request
 from tests.support.people.changes import KANA, RIN, change, edit, make_kana_contact, post_form
 from tests.support.queued_mail import list_mail
 from tests.support.scenarios.office import LETTER, Office
 from tests.support.scenarios.renames import run_jobs
+from tests.support.scenarios.replacement import Replacement
 from tests.support.sessions import client_for
 
 SAM = CompanyPerson("sam@company.example", "Sam Ito")
+ANY_VERSION = SimpleNamespace(require=lambda _old: None)
 
 
 class Company:
@@ -83,6 +88,13 @@ class Company:
         self.remove()
         self.make_signer()
 
+    def remove_with_successor(self):
+        """Nobody holds the letter, and Sam became the signer without it."""
+        self.remove()
+        change(self.scenario, people.choose_signer, person=SAM, keep_copied=False)
+        path = f"/members/{self.id}/people/remove?person={get_person_entry_id(self.id, SAM.email)}"
+        self.submit(path, successor="typed", name=RIN.name, email=RIN.email)
+
     def change_signer(self, **entries):
         path = f"/rounds/{self.send_letter().id}/signers/{self.id}"
         self.submit(path, name=RIN.name, email=RIN.email, checked=RIN.email, **entries)
@@ -119,7 +131,7 @@ class Company:
     def call_api(self, colleagues=({"email": KANA.email},)):
         contact = {"contact_name": RIN.name, "contact_email": RIN.email, "contact_title": ""}
         body = api.MemberChange(**contact, colleagues=list(colleagues))
-        change(self.scenario, api.edit_member, body=body, if_match=SimpleNamespace(require=lambda _old: None))
+        change(self.scenario, api.edit_member, body=body, if_match=ANY_VERSION)
         run_jobs(datetime.now(UTC) + timedelta(seconds=1))
 
     def remove_then_call_api(self):
@@ -156,6 +168,7 @@ OTHER_WAYS = [
     "change_signer",
     "change_one_letter_signer",
     "add_company",
+    "remove_with_successor",
     "remove_then_call_api",
 ]
 
@@ -240,6 +253,23 @@ def test_follow_up_asks_once_about_a_case_that_an_earlier_release_left(company, 
     assert company.client.get(page.location).status_code == 200
     signers = db.read(list_signers, company.staff, letter_id=letter_id)
     assert [signer.email for signer in signers if signer.member_id == company.id] == [chosen.email]
+
+
+def test_api_removes_no_account_when_the_letters_pass_on(app):
+    acme = Replacement(app)
+    change_member = partial(
+        db.run, api.edit_member, acme.staff, member_id=acme.member_id, if_match=ANY_VERSION
+    )
+    (invitation,) = db.read(list_invitations, acme.staff, member_id=acme.member_id)
+    db.run(revoke_invitation, acme.staff, invitation_id=invitation.id)
+    view = acme.send()
+    acme.join(token=latest_token())
+    db.run(cancel_round, acme.staff, round_id=view.id, reason="No longer needed.")
+    contact = {"contact_name": RIN.name, "contact_email": RIN.email, "contact_title": ""}
+    change_member(body=api.MemberChange(**contact, colleagues=[{"email": "legal@acme.example"}]))
+    run_jobs(datetime.now(UTC) + timedelta(seconds=1))
+    assert db.fetch(requests.get_case_signers, view.campaign_id)[acme.member_id].email == RIN.email
+    assert acme.get_roles() == {Role.signatory}
 
 
 def test_worker_leaves_an_open_letter_that_needs_a_step_up(company):

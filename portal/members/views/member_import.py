@@ -156,7 +156,6 @@ def _arrange_preview(review: ImportReview) -> dict[str, Any]:
         "further_people": len(further),
         "can_copy": not review.is_strict and bool(review.decisions.copy_all or further),
         "has_listed_people": any(entry.stored for one in shown for entry in one.people.entries),
-        "has_other_signers": any(one.people.has_other_signer for one in shown),
     }
 
 
