@@ -81,10 +81,15 @@ def load_rows(
 
 
 def _list_tasks(act: Actor, todos: todo.CampaignTodos) -> tuple[todo.TodoItem, ...]:
-    """Return the required tasks. An officer's countersignature goes ahead of another letter's next step."""
+    """Return the required tasks. Only an urgent task that the officer can do precedes a countersignature."""
     own = {Permission.countersignature_place} if act.may(Permission.countersignature_place) else set()
     tasks = (item for item in todos.all_items if not item.optional)
-    return tuple(sorted(tasks, key=lambda item: (not item.urgent, item.permission not in own)))
+    return tuple(
+        sorted(
+            tasks,
+            key=lambda item: (not (item.urgent and act.may(item.permission)), item.permission not in own),
+        )
+    )
 
 
 def _load_todos(session: Session, act: Actor, campaign_id: str, today: date) -> todo.CampaignTodos:

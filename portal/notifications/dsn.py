@@ -33,6 +33,7 @@ ID_HEADER: Final = "X-Rensho-Message-Id"
 
 _RETURNED_TYPES: Final = frozenset({"text/rfc822-headers", "message/global-headers", "message/global"})
 _MBOX_SEPARATOR: Final = re.compile(rb"(?:\A|\r?\n\r?\n)From [^\r\n]*\r?\n")
+_ERROR_NUMBER: Final = re.compile(r"\[(?:Errno|WinError) -?\d+\]")
 _LINK: Final = re.compile(r"(?i)\b(?:https?|www)\b\S*|\S*/invitation\S*|[A-Za-z0-9_=-]{32,}")
 _ADDRESS: Final = re.compile(r"[^\s<>;,\0]{1,256}@[^\s<>;,\0]{1,256}")
 _MESSAGE_ID: Final = re.compile(r"<\s*([^<>@\s]{1,128})@[^<>\s]{1,255}>")
@@ -65,9 +66,11 @@ class Bounce:
 def redact_server_text(text: str) -> str:
     """Return a mail server's *text* as one line, with URLs and token-like strings redacted.
 
-    Servers may quote a rejected message, which can contain a sign-in link.
+    Servers may quote a rejected message, which can contain a sign-in link. The operating system's error
+    number is dropped, because its description follows.
     """
-    return " ".join(_LINK.sub("…", text.replace("\0", "")).split())[:300]
+    text = _ERROR_NUMBER.sub("", text.replace("\0", ""))
+    return " ".join(_LINK.sub("…", text).split())[:300]
 
 
 def split_mailbox(data: bytes) -> Iterator[bytes]:

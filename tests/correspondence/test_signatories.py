@@ -37,6 +37,7 @@ def test_supplement_states_the_total_of_the_whole_letter(app_and_letter):
     issued.run(letters.publish_issue)
     added = issued.issue_supplement(3, 4)
     issued.run(letters.publish_issue, issue_id=added.id)
+    assert "now has 5 signatories" in app.test_client().get(f"/verify/{added.reference}").text
     issued.scenario.withdraw(3)
     issued.issue_supplement(5)  # Unpublished, so only staff and the recipient count it.
     for path in ("letters", "verify"):

@@ -11,13 +11,15 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.digest import digest_of
 from portal.core.ids import new_id
+from portal.core.permissions import Role
 from portal.correspondence import service as correspondence
+from portal.correspondence.dto import ManualDelivery
 from portal.correspondence.models import DeliveryChannel
 from portal.document.document import Document
 from portal.drafting.follow_ups import create_follow_up_letter
 from portal.home import letter_list
 from portal.home.views import index as home
-from portal.signoffs.rounds.closing import abandon_letter
+from portal.signoffs.rounds.closing import abandon_letter, close_round
 from tests.application.html_checks import page, text_of
 from tests.bench.query_counter import count_queries
 from tests.correspondence.conftest import app_and_letter
@@ -118,6 +120,26 @@ def test_twenty_issued_letters_take_as_many_statements_as_two(app_and_letter):
         assert sum(" signatories" in row and "Send to recipient" in row for row in rows) == numbers[-1]
         counts.append(queries.statements)
     assert counts[0] == counts[1] <= 29
+
+
+def test_countersignature_precedes_a_bounce_that_the_officer_cannot_resend(app_and_letter):
+    _, letter = app_and_letter
+    scenario = letter.scenario
+    sent = ManualDelivery(DeliveryChannel.post, "1 Model Way", scenario.staff.at)
+    delivery = letter.run(correspondence.record_delivery, sent=sent)
+    db.run(correspondence.fail_delivery, scenario.staff, delivery_id=delivery.id, at=sent.at, note="Returned")
+    letter.start_supplement()
+    scenario.open("1")
+    scenario.sign(3)
+    db.run(close_round, scenario.staff, round_id=scenario.round.id)
+
+    def get_first_task(*roles):
+        act = replace(scenario.staff, roles=frozenset(roles))
+        [row] = db.read(letter_list.load_rows, act, [scenario.campaign_id], sent.at.date())
+        return row.tasks[0].label.render("en")
+
+    assert get_first_task(Role.officer) == "Review and countersign"
+    assert get_first_task(Role.officer, Role.case_manager) == "Send to recipient"
 
 
 @pytest.mark.integration

@@ -249,6 +249,14 @@ def test_waiting_codes_go_first_and_share_their_transactions(inbox, database, mo
     assert {(row.state.value, row.attempts) for row in list_message_rows()} == {("sent", 1)}
 
 
+def test_outage_is_described_without_the_error_number(inbox, database):
+    use_backend(Backend(None, MailServerError(str(ConnectionRefusedError(111, "Connection refused")))))
+    add_code("first")
+    add_code("second")
+    deliver_due(AT)
+    assert status().reason == "Connection refused"
+
+
 @pytest.mark.variation
 def test_outage_releases_the_codes_that_were_leased_but_not_attempted(inbox, database):
     use_backend(Backend(None, ConnectionRefusedError()))

@@ -247,7 +247,7 @@ class LetterAddenda:
                 )
             )
         has_changed = self.gone or self.duplicates or self.supporters.gone or self.active_supplements
-        if self.stands and has_changed and self.whole_letter:
+        if self.stands and (has_changed or self.first) and self.whole_letter:
             messages.append(
                 msg_plural(
                     "The letter now has %(n)s signatory.",
