@@ -206,8 +206,8 @@ on that content.
 and others once it is delivered or published. \
 Named signatories also get the recipient edition if the association's settings allow it | \
 Both editions and the full record |
-| A delivery | By default, its channel and dates. The proof only if **Visible to members** is \
-“Everything, including files” | All, including the staff note |
+| A delivery | By default, its channel and dates. A proof only if staff share that file | \
+All, including the staff note |
 | A log entry | The public commitment | Its content |
 
 An officer whose email address also acts for a member is the other members' competitor. \

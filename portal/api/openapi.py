@@ -155,7 +155,7 @@ def _describe_operation(operation: Operation, references: References) -> Json:
     }
     if operation.body:
         spec["requestBody"] = {
-            "required": True,
+            "required": operation.requires_body,
             "content": {"application/json": {"schema": references[operation.body]}},
         }
     if operation.method == "GET" and operation.answer:

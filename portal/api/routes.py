@@ -91,7 +91,7 @@ def _handle_operation(operation: Operation, path_args: dict[str, str]) -> Respon
     if operation.prepare:
         if key and (stored := db.fetch(idempotency.find_response, key)) is not None:
             return _build_json_response(operation, stored, is_replay=True)
-        use_case = partial(use_case, prepared=operation.prepare(act, use_case.keywords["body"]))
+        use_case = partial(use_case, prepared=operation.run_prepare(act, use_case.keywords))
     if caller and operation.writes:
         return _run_write(operation, caller, key, use_case)
     result = db.read(use_case, act)
@@ -122,7 +122,7 @@ def _parse_arguments(operation: Operation) -> dict[str, Any]:
         if "If-Match" not in request.headers:
             raise PreconditionRequiredError(msg("Send the resource’s ETag in the If-Match header."))
         arguments["if_match"] = IfMatch(request.if_match.contains)
-    if operation.body:
+    if operation.body and (operation.requires_body or request.get_data()):
         if not request.is_json:
             raise UnsupportedMediaTypeError(
                 msg("Send JSON with the header “Content-Type: application/json”.")

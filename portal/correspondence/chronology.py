@@ -39,8 +39,9 @@ class CaseEvent:
     ``kind`` is issued, published, ended, sent, delivered, failed, response, deadline, enquiry, withdrawal,
     name_removed, mandate, stage or note. ``audience`` is the widest group that may learn of it; ``company``
     means only the one concerned. It covers the time, message and ``outcomes`` (by demand number in
-    ``issue``), but ``details`` and ``files`` are never for outsiders. ``entry_id`` identifies a delivery,
-    response or note.
+    ``issue``), but ``details`` and ``files`` are never for outsiders, and ``staff_note`` is not for filing
+    either. ``entry_id`` identifies a delivery, response or note. ``is_file_shared`` is None unless staff can
+    share the event's file with members.
     """
 
     at: datetime
@@ -53,6 +54,8 @@ class CaseEvent:
     outcomes: Mapping[int, Assessment] = field(default_factory=dict)
     entry_id: str | None = None
     void_reason: str | None = None
+    staff_note: str | None = None
+    is_file_shared: bool | None = None
 
 
 @dataclass(frozen=True)
@@ -73,7 +76,7 @@ class Chronology:
     def external_events(self) -> list[CaseEvent]:
         """The events that a document for outsiders may report, without their details and files."""
         return [
-            replace(event, details=(), files=())
+            replace(event, details=(), files=(), staff_note=None)
             for event in self.events
             if event.audience == "outsiders" and event.void_reason is None
         ]
@@ -133,13 +136,15 @@ def iter_letter_events(letter: IssueCorrespondence) -> Iterator[CaseEvent]:
             ),
         )
         edition = msg("Public edition") if delivery.is_public_edition else msg("Recipient edition")
+        is_staff_note = not (delivery.subject or delivery.failed_at)  # Otherwise, it describes a failure.
+        is_shared = {"sent": delivery.is_slip_shared, "delivered": delivery.is_proof_shared}
         details = (
             CHANNEL_LABELS[delivery.channel],
             delivery.to_text,
             edition if delivery.subject else None,  # Only staff know it, and only for the portal's emails.
             *(file.name for file in delivery.exhibit_files),
             delivery.tracking,
-            FAILURE_REASONS.get(delivery.note or "", delivery.note),
+            None if is_staff_note else FAILURE_REASONS.get(delivery.note or "", delivery.note),
         )
         yield from (
             event(
@@ -151,6 +156,8 @@ def iter_letter_events(letter: IssueCorrespondence) -> Iterator[CaseEvent]:
                 audience="staff" if delivery.is_copy else "members" if delivery.failed_at else "outsiders",
                 entry_id=delivery.id,
                 void_reason=delivery.void_reason,
+                staff_note=delivery.note if is_staff_note else None,
+                is_file_shared=None if delivery.is_copy else is_shared.get(kind),
             )
             for at, kind, message, file in steps
             if at
@@ -171,6 +178,7 @@ def iter_letter_events(letter: IssueCorrespondence) -> Iterator[CaseEvent]:
             outcomes=response.assessed,
             entry_id=response.id,
             void_reason=response.void_reason,
+            is_file_shared=response.is_file_shared,
         )
     if issue.ended_at:
         yield event(
@@ -246,7 +254,7 @@ def _iter_staff_events(session: Session, act: Actor, view: CorrespondenceView) -
         yield CaseEvent(mandate.at, "mandate", message, (multilingual_message(company.names),))
     for stage, at, reason in campaigns.list_stage_moves(session, view.campaign_id):
         yield CaseEvent(
-            at, "stage", msg("New stage: %(stage)s", stage=campaigns.STAGE_LABELS[stage]), (reason,)
+            at, "stage", msg("New stage: %(stage)s", stage=campaigns.STAGE_LABELS[stage]), staff_note=reason
         )
     for note in session.scalars(
         sa.select(CaseNote).filter_by(campaign_id=view.campaign_id).order_by(CaseNote.id)

@@ -71,6 +71,8 @@ class DeliveryView:
     is_outcome_unknown: bool = False
     exhibit_files: tuple[Attachment, ...] = ()
     is_further: bool = False
+    is_slip_shared: bool = False
+    is_proof_shared: bool = False
 
 
 def list_failures(deliveries: Sequence[DeliveryView]) -> tuple[DeliveryView, ...]:
@@ -101,6 +103,7 @@ class ResponseView:
     file: Attachment | None
     assessed: Mapping[int, Assessment]
     void_reason: str | None = None
+    is_file_shared: bool = False
 
 
 @dataclass(frozen=True)
@@ -171,11 +174,11 @@ class CorrespondenceView:
     """The demands of the letters in force, each once, as first made."""
 
 
-def _build_attachment(name: str | None, digest: str | None, access: MemberAccess) -> Attachment | None:
-    return Attachment(name or digest, digest) if digest and access is MemberAccess.files else None
+def _build_attachment(name: str | None, digest: str | None, is_visible: bool) -> Attachment | None:
+    return Attachment(name or digest, digest) if digest and is_visible else None
 
 
-def build_delivery_view(act: Actor, row: Delivery, sight: MemberAccess = MemberAccess.files) -> DeliveryView:
+def build_delivery_view(act: Actor, row: Delivery) -> DeliveryView:
     """Convert a row to a `DeliveryView`, omitting what the actor may not see."""
     return DeliveryView(
         row.id,
@@ -185,12 +188,12 @@ def build_delivery_view(act: Actor, row: Delivery, sight: MemberAccess = MemberA
         row.to_text,
         row.tracking if act.is_staff or not row.subject else None,  # For an email, it is the Message-ID.
         row.note if act.is_staff else None,
-        _build_attachment(row.proof_name, row.proof_digest, sight),
+        _build_attachment(row.proof_name, row.proof_digest, act.is_staff or row.is_proof_shared),
         row.prepared_at,
         row.dispatched_at,
         row.confirmed_at,
         row.failed_at,
-        _build_attachment(row.slip_name, row.slip_digest, sight),
+        _build_attachment(row.slip_name, row.slip_digest, act.is_staff or row.is_slip_shared),
         row.dispatched_by if act.is_staff else None,
         bool(row.is_copy),
         row.subject if act.is_staff else None,
@@ -200,11 +203,13 @@ def build_delivery_view(act: Actor, row: Delivery, sight: MemberAccess = MemberA
         row.is_outcome_unknown,
         tuple(Attachment(**file) for file in row.exhibit_files or () if act.is_staff),
         bool(row.is_further),
+        row.is_slip_shared,
+        row.is_proof_shared,
     )
 
 
-def build_response_view(row: Response, sight: MemberAccess = MemberAccess.files) -> ResponseView:
-    """Convert a row to a `ResponseView`, omitting the file unless *sight* allows it."""
+def build_response_view(act: Actor, row: Response) -> ResponseView:
+    """Convert a row to a `ResponseView`, omitting a file that the actor may not download."""
     assessed = {int(number): Assessment(value) for number, value in row.assessed.items()}
     return ResponseView(
         row.id,
@@ -212,9 +217,10 @@ def build_response_view(row: Response, sight: MemberAccess = MemberAccess.files)
         row.received_at,
         row.from_text,
         row.summary,
-        _build_attachment(row.file_name, row.file_digest, sight),
+        _build_attachment(row.file_name, row.file_digest, act.is_staff or row.is_file_shared),
         assessed,
         row.void_reason,
+        row.is_file_shared,
     )
 
 

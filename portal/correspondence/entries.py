@@ -16,10 +16,9 @@ from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.correspondence import case_demands, chronology, service, validators
+from portal.correspondence import case_demands, chronology, file_sharing, service, validators
 from portal.correspondence.dto import Attachment, ResponseView
-from portal.correspondence.models import CaseNote, DemandLink, MemberAccess, VoidedEntry
-from portal.correspondence.visibility import set_member_access
+from portal.correspondence.models import CaseNote, DemandLink, VoidedEntry
 
 
 def add_note(
@@ -74,19 +73,28 @@ def void_entry(session: Session, act: Actor, *, campaign_id: str, entry_id: str,
 
 
 def record_response(
-    session: Session, act: Actor, /, *, replaces: str | None, sight: MemberAccess | None = None, **values: Any
+    session: Session,
+    act: Actor,
+    /,
+    *,
+    replaces: str | None = None,
+    shared_text: str | None = None,
+    **values: Any,
 ) -> ResponseView:
     """Call `service.record_response`, and void the earlier version that it *replaces*, if any.
 
-    *sight* first changes how much of the case's correspondence members may see.
+    To share the response's file, pass the result of `file_sharing.extract_text` as *shared_text*.
     """
     campaign_id = service.get_correspondence_issue(session, act, issue_id=values["issue_id"]).campaign_id
-    if sight:
-        set_member_access(session, act, campaign_id=campaign_id, sight=sight)
     if replaces:
         reason = msg("Replaced by an edited version.").render(act.language)
         void_entry(session, act, campaign_id=campaign_id, entry_id=replaces, reason=reason)
-    return service.record_response(session, act, **values)
+    saved = service.record_response(session, act, **values)
+    if saved.file and shared_text is not None:
+        file_sharing.set_file_shared(
+            session, act, entry_id=saved.id, digest=saved.file.digest, is_shared=True, text=shared_text
+        )
+    return service.get_response(session, act, response_id=saved.id)
 
 
 def link_demand(session: Session, act: Actor, *, issue_id: str, number: int, repeats: str) -> None:

@@ -91,13 +91,6 @@ class FailDeliveryForm(Form):
     note = TextAreaField(_l("Reason for failure"), [InputRequired(), Length(max=8_000)])
 
 
-_ACCESS_CHOICES = (
-    (MemberAccess.standing.value, _l("Status of demands only")),
-    (MemberAccess.summaries.value, _l("Status of demands, plus deliveries and response summaries")),
-    (MemberAccess.files.value, _l("Everything, including files")),
-)
-
-
 class ResponseForm(Form):
     """Record a response. `build_response_form` adds a field for each demand."""
 
@@ -106,8 +99,9 @@ class ResponseForm(Form):
     summary = TextAreaField(_l("Short summary"), [InputRequired(), Length(max=8_000)])
     file = FileField(_l("Copy of the response"))
     file_name = StringField(_l("File name"), [Length(max=200)])
-    sight = RadioField(_l("Visible to members"), [Optional()], choices=_ACCESS_CHOICES)
-    shown_sight = HiddenField()
+    is_file_shared = BooleanField(_l("Share this file with members"))
+    is_old_file_shared = BooleanField(_l("Share this file with members"))
+    """Applies to the file that an edited response keeps, so that a new upload does not inherit it."""
 
     numbers: tuple[int, ...] = ()
 
@@ -118,11 +112,6 @@ class ResponseForm(Form):
     def get_assessments(self) -> dict[int, Assessment]:
         """Return the selected assessments by demand number."""
         return {number: Assessment(self.demand_field(number).data) for number in self.numbers}
-
-    def get_changed_access(self) -> MemberAccess | None:
-        """Return the visibility only if it was changed here, so that an old tab cannot widen it again."""
-        is_changed = self.sight.raw_data and self.sight.data != self.shown_sight.data
-        return MemberAccess(self.sight.data) if is_changed else None
 
 
 def build_response_form(demands: tuple[Demand, ...], **defaults: Any) -> ResponseForm:
@@ -178,7 +167,13 @@ class InquiryAnswerForm(Form):
 class MemberAccessForm(Form):
     """Choose how much of the correspondence members may see."""
 
-    sight = RadioField(_l("Visible to members"), choices=_ACCESS_CHOICES)
+    sight = RadioField(
+        _l("Visible to members"),
+        choices=[
+            (MemberAccess.standing.value, _l("Status of demands only")),
+            (MemberAccess.summaries.value, _l("Status of demands, plus deliveries and response summaries")),
+        ],
+    )
 
 
 class FollowUpForm(Form):
@@ -214,12 +209,6 @@ class OutsideOpinionForm(OpinionForm):
     """Record the opinion of counsel who has no account."""
 
     outside_counsel = StringField(_l("Opinion given by"), [DataRequired(), Length(max=200)])
-
-
-class EmbargoForm(Form):
-    """Schedule a letter's publication."""
-
-    until = DateTimeLocalField(_l("Publication date and time"), [InputRequired(), validate_year])
 
 
 class NoticeForm(StepUpForm):

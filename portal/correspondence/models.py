@@ -66,11 +66,10 @@ INQUIRY_TRANSITIONS: Final = {
 
 
 class MemberAccess(StrEnum):
-    """What members may see, cumulatively: demand statuses, then deliveries and summaries, then files."""
+    """What members may see, cumulatively: demand statuses, then deliveries, summaries and shared files."""
 
     standing = "standing"
     summaries = "summaries"
-    files = "files"
 
 
 class VoidedEntry(Base):
@@ -85,6 +84,20 @@ class VoidedEntry(Base):
 def _map_void_reason(entry_id: Mapped[str]) -> Mapped[Any]:
     reason = sa.select(VoidedEntry.reason).where(VoidedEntry.entry_id == entry_id)
     return column_property(reason.correlate_except(VoidedEntry).scalar_subquery(), expire_on_flush=False)
+
+
+class SharedEntryFile(Base):
+    """Marks a file that members may download. The log records who shared it, and when."""
+
+    __tablename__ = "shared_entry_file"
+
+    entry_id: Mapped[str] = mapped_column(Id, primary_key=True, comment="a response or delivery")
+    digest: Mapped[str] = mapped_column(Digest, primary_key=True, comment="digest of the file")
+
+
+def _map_is_shared(entry_id: Mapped[str], digest: Mapped[str | None]) -> Mapped[bool]:
+    found = sa.exists().where(SharedEntryFile.entry_id == entry_id, SharedEntryFile.digest == digest)
+    return column_property(found.correlate_except(SharedEntryFile), expire_on_flush=False)
 
 
 class Delivery(Base):
@@ -141,6 +154,13 @@ class Delivery(Base):
         comment="true if staff wrote again about a letter that had been sent"
     )
     void_reason: Mapped[str | None] = _map_void_reason(id)  # noqa: A003 - the column
+    is_slip_shared: Mapped[bool] = _map_is_shared(id, slip_digest)  # noqa: A003 - the column
+    is_proof_shared: Mapped[bool] = _map_is_shared(id, proof_digest)  # noqa: A003 - the column
+
+    @property
+    def file_names(self) -> dict[str | None, str | None]:
+        """The names of the proofs, by digest."""
+        return {self.slip_digest: self.slip_name, self.proof_digest: self.proof_name}
 
     @property
     def is_outcome_unknown(self) -> bool:
@@ -168,6 +188,12 @@ class Response(Base):
     recorded_at: Mapped[datetime] = mapped_column(Instant)
     recorded_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
     void_reason: Mapped[str | None] = _map_void_reason(id)  # noqa: A003 - the column
+    is_file_shared: Mapped[bool] = _map_is_shared(id, file_digest)  # noqa: A003 - the column
+
+    @property
+    def file_names(self) -> dict[str | None, str | None]:
+        """The name of the file, by digest."""
+        return {self.file_digest: self.file_name}
 
 
 class CaseNote(Base):
@@ -227,7 +253,7 @@ class InquiryExhibit(Base):
 
 
 class MemberAccessSetting(Base):
-    """A campaign's member access level. Without a row, members see no files."""
+    """A campaign's member access level. Without a row, it is `MemberAccess.summaries`."""
 
     __tablename__ = "correspondence_sight"
 

@@ -130,8 +130,8 @@ def _load_letters(
     )
     sent.sort(key=lambda row: (row.prepared_at, row.id))
     received.sort(key=lambda row: (row.received_at, row.id))
-    deliveries = [_to_delivery_view(session, act, row, access) for row in sent]
-    responses = [_to_response_view(session, act, row, access) for row in received]
+    deliveries = [_to_delivery_view(session, act, row) for row in sent]
+    responses = [_to_response_view(session, act, row) for row in received]
     demands = _track_demands(session, issues, [row for row in responses if not row.void_reason], today)
     if access is MemberAccess.standing:
         deliveries, responses = [], []
@@ -161,16 +161,16 @@ def _track_demands(
     return [case_demands.compute_case_status(group, responses, today) for group in groups]
 
 
-def _to_response_view(session: Session, act: Actor, row: Response, access: MemberAccess) -> ResponseView:
+def _to_response_view(session: Session, act: Actor, row: Response) -> ResponseView:
     """Omit the whole text of a hidden response, because its context could identify the company."""
-    view = build_response_view(row, access)
+    view = build_response_view(act, row)
     if _is_withheld(session, act, row):
         return replace(view, from_text="", summary="", file=None)
     return view
 
 
-def _to_delivery_view(session: Session, act: Actor, row: Delivery, access: MemberAccess) -> DeliveryView:
-    view = build_delivery_view(act, row, access)
+def _to_delivery_view(session: Session, act: Actor, row: Delivery) -> DeliveryView:
+    view = build_delivery_view(act, row)
     if act.is_staff and row.state is DeliveryState.queued:  # The mail server may have deferred it.
         statuses = outbox.get_message_statuses(session, keys=[row.message_key or ""])
         return replace(view, note=next((status.error for status in statuses.values()), None))
@@ -251,7 +251,8 @@ def get_delivery(session: Session, act: Actor, *, delivery_id: str) -> DeliveryV
     row = session.scalar(_select_deliveries(act).where(Delivery.id == delivery_id))
     if row is None:
         raise NotFound
-    return _to_delivery_view(session, act, row, _require_access(session, act, row.issue_id))
+    _require_access(session, act, row.issue_id)
+    return _to_delivery_view(session, act, row)
 
 
 def get_response(session: Session, act: Actor, *, response_id: str) -> ResponseView:
@@ -260,7 +261,8 @@ def get_response(session: Session, act: Actor, *, response_id: str) -> ResponseV
     row = session.scalar(_select_responses(act).where(Response.id == response_id))
     if row is None:
         raise NotFound
-    return _to_response_view(session, act, row, _require_access(session, act, row.issue_id))
+    _require_access(session, act, row.issue_id)
+    return _to_response_view(session, act, row)
 
 
 # --- Deliveries ---
@@ -463,7 +465,7 @@ def record_response(
     is_hidden = hide_secret_entry(session, act, row, row.from_text, row.summary, row.file_name)
     if not (is_hidden and act.is_interactive):  # Otherwise, it is announced when staff share it.
         emails.announce_replies(session, act, issue.campaign_id, row.id)
-    return build_response_view(row)
+    return build_response_view(act, row)
 
 
 def _validate_assessments(demands: Iterable[Demand], assessed: Mapping[int, Assessment]) -> None:

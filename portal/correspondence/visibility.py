@@ -76,7 +76,7 @@ def get_member_access(session: Session, campaign_id: str) -> MemberAccess:
 def get_reader_access(session: Session, act: Actor, campaign_id: str) -> MemberAccess | None:
     """Return how much the actor may see, or None for a company that declined or a non-signatory's link."""
     if act.member_id is None:
-        return MemberAccess.files
+        return MemberAccess.summaries
     if _has_only_link(session, act) and not may_pursue_case(session, act, campaign_id):
         return None
     if has_declined(session, campaign_id, list_represented_ids(session, act)):

@@ -25,7 +25,6 @@ from portal.letters.preflight.publication import (
     list_narrowed_exhibits,
     require_publication_confirmed,
 )
-from portal.letters.press_text import PressText, save_press_text
 from portal.letters.register import emails
 
 PUBLISH_JOB: Final = "letters.publish"
@@ -33,26 +32,18 @@ PUBLISH_JOB: Final = "letters.publish"
 
 
 def set_embargo(
-    session: Session,
-    act: Actor,
-    *,
-    issue_id: str,
-    until: datetime,
-    confirmed: bool | str = False,
-    press: PressText | None = None,
+    session: Session, act: Actor, *, issue_id: str, until: datetime, confirmed: bool | str = False
 ) -> None:
     """Schedule publication for *until* (timezone-aware), replacing any earlier embargo.
 
     Raise `ValidationError` if the time has passed, and `Conflict` if the letter cannot be published.
-    *confirmed* is as for `service.publish_issue`. *press* is the press statement that staff were shown.
+    *confirmed* is as for `service.publish_issue`.
     """
     require_permission(act, Permission.letter_publish)
     service.require_predecessors_published(session, _lock_unpublished_issue(session, issue_id))
     require_publication_confirmed(session, issue_id, confirmed=confirmed)
     if until <= act.at:
         raise ValidationError([FieldError("until", msg("Enter a date and time in the future."))])
-    if press:
-        save_press_text(session, act, issue_id=issue_id, press=press)
     session.merge(Embargo(issue_id=issue_id, until=until))
     queue.enqueue_job(session, PUBLISH_JOB, f"{PUBLISH_JOB}:{new_id()}", {"issue_id": issue_id}, until)
     log.append(session, act, "letters:embargo:set", issue_id, {"until": until.isoformat()})

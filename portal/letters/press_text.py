@@ -18,8 +18,6 @@ from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.document.document import MAX_TOTAL
-from portal.letters import service
-from portal.letters.dto import IssueView
 from portal.letters.models import Issue, PressStatement
 
 _FIELD_PREFIX: Final = "press_"
@@ -89,13 +87,3 @@ def save_press_text(session: Session, act: Actor, *, issue_id: str, press: Press
         sharing.require_shareable(session, act, issue.campaign_id, PUBLIC_PAGES, fields)
     session.merge(PressStatement(issue_id=issue_id, texts=texts, is_public=press.is_public))
     log.append(session, act, "letters:press:saved", issue_id, {"public": press.is_public})
-
-
-def publish_with_press_text(
-    session: Session, act: Actor, *, issue_id: str, confirmed: bool | str, shown: PressText | None
-) -> IssueView:
-    """Publish a letter with the statement that was *shown*. Raise `Conflict` if it has changed since."""
-    issue = service.publish_issue(session, act, issue_id=issue_id, confirmed=confirmed)
-    if shown:
-        save_press_text(session, act, issue_id=issue_id, press=drop_withheld_lines(session, issue_id, shown))
-    return issue

@@ -177,8 +177,10 @@ def test_generated_client_runs_campaign_from_import_to_response(portal, call):
         "from_text": "Counsel",
         "summary": "In part.",
         "assessed": assessed,
+        "file": file("reply.txt", "No."),
     }
-    call("deliveries.record_response", issue.id, body=response)
+    reply = call("deliveries.record_response", issue.id, body=response)
+    assert call("deliveries.share_response_file", reply.id, body={"is_file_shared": True}).is_file_shared
     assert {item.assessment for item in call("deliveries.list_demands", campaign.id).items} == {"partly"}
     call("letters.publish_issue", issue.id)
     assert call("public.get_letter", issue.reference).record["signatories"]["total"] == 2

@@ -117,6 +117,21 @@ def test_demand_is_called_unanswered_only_once_delivered_and_overdue(issued):
     assert "received on 21 November" in read_draft(issued, zone="UTC")
 
 
+@pytest.mark.variation
+def test_private_notes_and_their_files_are_kept_apart_in_the_case_file(issued):
+    staff, scope = issued.scenario.staff, {"campaign_id": issued.scenario.campaign_id}
+    add_private_entries(issued)
+    sent = ManualDelivery(DeliveryChannel.post, "1 Model Way", AT, note="Private doubts")
+    issued.run(service.record_delivery, sent=sent)
+    make_worker(issued.installation).drain(NEXT_MORNING)
+    files = db.read(case_file._collect_files, staff, **scope, house=issued.installation)
+    texts = {path: fetch().decode() for path, fetch in files.items() if path.endswith(".txt")}
+    for private in ("Private meeting", "Private doubts", "Minutes"):
+        assert {path.split("/")[0] for path, text in texts.items() if private in text} == {"not-for-filing"}
+    assert "1 Model Way" in texts["chronology.en.txt"]
+    assert "not-for-filing/" in texts["README.txt"]
+
+
 def test_mistaken_outcome_leaves_the_documents_only_when_it_is_voided(issued):
     def list_claims():
         return ["met this demand" in read_draft(issued, purpose=name) for name in ("regulator", "statement")]
@@ -401,7 +416,6 @@ def test_litigation_file_has_scans_mandates_and_dated_withdrawals(issued):
     issued.run(send_letter, email=LetterEmail(["legal@labs.example"], note="Please read this."), house=house)
     make_worker(house).drain(NEXT_MORNING)
     files = collect(scenario.staff)
-    assert b"Minutes" in [files[path]() for path in files if path.startswith("correspondence/")]
     (scan,) = (
         path for path in files if path.startswith("correspondence/") and files[path]() == b"We approve."
     )

@@ -16,9 +16,8 @@ from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import Attachment, ManualDelivery
 from portal.correspondence.escalation import mandates
 from portal.correspondence.inquiries import raise_inquiry
-from portal.correspondence.models import DeliveryChannel, MemberAccess
+from portal.correspondence.models import DeliveryChannel
 from portal.correspondence.signatories import list_signatory_members
-from portal.correspondence.visibility import set_member_access
 from portal.evidence import offers
 from portal.people import member_merge
 from portal.privacy.data_export import export_personal_data
@@ -37,6 +36,7 @@ from tests.signoffs.requests.helpers import (
     start_code_session,
 )
 from tests.signoffs.scenario import start_of_minute
+from tests.support.correspondence.files import share_file
 
 REPLY = "They will think about it."
 
@@ -74,7 +74,8 @@ class Dispute:
             assessed={demand.number: Assessment.refused for demand in demands},
             file=self.file,
         )
-        self.run(set_member_access, sight=MemberAccess.files)
+        for entry in (self.delivery, self.response):
+            share_file(scenario.staff, entry.id, self.file)
 
     def run(self, use_case, **arguments):
         return db.run(use_case, self.scenario.staff, campaign_id=self.scenario.campaign_id, **arguments)

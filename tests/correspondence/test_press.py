@@ -78,7 +78,7 @@ def test_statement_can_be_left_out_then_added_and_removed(app_and_letter):
     submit(app, issued, "", with_press=[])
     assert '/press"' not in app.test_client().get(f"/letters/{issued.letter.reference}").text
     for ticked in (["1"], []):
-        submit(app, issued, "/publication", save="1", with_press=ticked, press_en="News\r\nOur own words.")
+        submit(app, issued, "/publication", with_press=ticked, press_en="News\r\nOur own words.")
         assert ["Our own words." in text for text in read_public(app, issued)] == [bool(ticked)] * 2
         page = client_of(app, issued.scenario.staff).get(get_form_path(issued.letter, "/publication"))
         assert ("The press kit has no press statement" in page.text) == (not ticked)
@@ -97,8 +97,8 @@ def test_publishing_by_program_releases_only_facts(app_and_letter):
     ("suffix", "fields"),
     [
         ("", {}),
-        ("/publication", {"save": "1", "with_press": "1"}),
-        ("/publication", {"until": f"{datetime.now(UTC).year + 1}-06-01T09:00", "with_press": "1"}),
+        ("/publication", {"with_press": "1"}),
+        ("", {"when": "later", "until": f"{datetime.now(UTC).year + 1}-06-01T09:00"}),
     ],
 )
 def test_old_tab_changes_nothing_until_the_user_is_warned(app_and_letter, suffix, fields):
@@ -113,8 +113,6 @@ def test_old_tab_changes_nothing_until_the_user_is_warned(app_and_letter, suffix
     for is_public in (True, False):  # First the text changes, then only the choice.
         newer = PressText({"en": "Newer", "ja": "新"}, is_public)
         issued.run(save_press_text, press=newer)
-        if suffix:
-            page = post(page, {"until": "invalid"})  # Another error is not a warning.
         page = post(page, fields)
         assert page.status_code == 409
         assert "was changed after" in page.text
@@ -127,17 +125,12 @@ def test_old_tab_changes_nothing_until_the_user_is_warned(app_and_letter, suffix
 
 
 @pytest.mark.integration
-def test_embargo_saves_the_statement_unless_it_has_a_withheld_name(app_and_letter):
+def test_embargo_saves_the_statement_without_a_withheld_name(app_and_letter):
     app, issued = app_and_letter
     year = datetime.now(UTC).year + 1
-    until = f"{year}-06-01T09:00"
-    _form, refused = submit(
-        app, issued, "/publication", until=until, with_press="1", press_en="We thank Company 1."
-    )
-    for expected in ("Keep and continue", "We thank Company 1.", until):
-        assert expected in refused.text
-    assert db.fetch(letters.get_embargo_end, issued.letter.id) is None
-    submit(app, issued, "/publication", until=until, with_press="1", press_en="We thank Company 0.")
+    text = "We thank Company 0.\nWe thank Company 1."
+    submit(app, issued, "", when="later", until=f"{year}-06-01T09:00", with_press="1", press_en=text)
+    assert "Company 1" not in db.fetch(find_press_text, issued.letter.id).texts["en"]
     embargo.run_publish_job(system_actor(datetime(year, 7, 1, tzinfo=UTC)), {"issue_id": issued.letter.id})
     assert read_public(app, issued)[1].startswith("We thank Company 0.")
 
@@ -152,7 +145,7 @@ def test_removed_name_leaves_the_prose(app_and_letter):
     for text in read_public(app, issued):
         assert [part in text for part in ("Company 0", "Split", "Background.")] == [False, False, True]
         assert "Register entry" not in text
-    form, response = submit(app, issued, "/publication", save="1", with_press=[])
+    form, response = submit(app, issued, "/publication", with_press=[])
     assert ("no longer public" in form.text_content(), response.status_code) == (True, 303)
 
 

@@ -24,8 +24,7 @@ from portal.correspondence import service, text_review
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import Attachment
 from portal.correspondence.inquiries import answer_inquiry, get_inquiry, raise_inquiry
-from portal.correspondence.models import DeliveryChannel, MemberAccess
-from portal.correspondence.visibility import get_member_access, set_member_access
+from portal.correspondence.models import DeliveryChannel
 from portal.document.edits import ChangeKind, TextChange
 from portal.drafting.discussion import policy, proposals
 from portal.drafting.discussion.comments import add_comment
@@ -47,6 +46,7 @@ from tests.application.small_app import client_of, small_app, submit
 from tests.correspondence.issued_letter import IssuedLetterFixture
 from tests.signoffs.scenario import AT, CONSENTS, DEADLINE
 from tests.support.correspondence.buttons import press
+from tests.support.correspondence.files import share_file
 from tests.support.disclosure import Campaign
 from tests.support.queued_mail import list_mail
 
@@ -107,24 +107,6 @@ def test_keep_is_logged_and_covers_only_the_passages_shown(app_and_letter):
     assert list_texts(issued) == []
 
 
-def test_reply_is_shared_from_its_form_but_not_by_an_old_tab(app_and_letter):
-    app, issued = app_and_letter
-    staff, case = client_of(app, issued.scenario.staff), issued.scenario.campaign_id
-    fields = {
-        "received_at": f"{AT + timedelta(days=1):%Y-%m-%dT%H:%M}",
-        "from_text": "Counsel",
-        "summary": "They decline.",
-        **{f"demand_{demand.number}": "refused" for demand in issued.run(service.list_issue_demands)},
-    }
-    path = f"/issues/{issued.letter.id}/responses/new"
-    press(staff, staff.get(path), "Record response", sight="files", **fields)
-    assert db.fetch(get_member_access, case) == "files"
-    old_tab = staff.get(path)
-    db.run(set_member_access, issued.scenario.staff, campaign_id=case, sight=MemberAccess.standing)
-    assert "Response recorded." in press(staff, old_tab, "Record response", **fields).text
-    assert db.fetch(get_member_access, case) == "standing"
-
-
 def test_reply_keeps_its_upload_while_staff_edit_and_share_it(app_and_letter):
     app, issued = app_and_letter
     staff, member = client_of(app, issued.scenario.staff), client_of(app, issued.member(0))
@@ -176,7 +158,8 @@ def test_reply_is_hidden_only_for_a_secret_and_a_later_removal_is_reported(issue
     confidential, public, silent = (record_reply(issued, f"About Company {n}, Inc.") for n in (1, 2, 3))
     assert read_reply(issued, 0, public) == (public.summary, None)
     scenario = issued.scenario
-    db.run(set_member_access, scenario.staff, campaign_id=scenario.campaign_id, sight=MemberAccess.files)
+    for reply in (confidential, public, silent):
+        share_file(scenario.staff, reply.id, FILE)
     assert read_reply(issued, 0, public) == (public.summary, FILE)
     assert read_reply(issued, 0, confidential) == ("", None)
     assert read_reply(issued, 0, silent) == (silent.summary, FILE)
@@ -236,12 +219,10 @@ def test_pages_warn_staff_and_show_members_no_withheld_name(app_and_letter):
     assert member.get(f"/exhibits/{exhibit.id}/file").status_code == 404
 
     upload = app.url_map.bind("").build("correspondence.respond", {"issue_id": issued.letter.id})
-    assert "Files are not searched for withheld names" in staff.get(upload).text
+    assert "Read a scan or any other file yourself" in staff.get(upload).text
     assert "Abbreviations and indirect descriptions are not detected" in staff.get(upload).text
     delivery = f"/issues/{issued.letter.id}/deliveries/new"
     assert "Only staff can download this file" in staff.get(delivery).text
-    db.run(set_member_access, scenario.staff, **case, sight=MemberAccess.files)
-    assert "You have chosen to share files" in staff.get(delivery).text
 
     inquiry = db.run(raise_inquiry, issued.member(0), **case, text="Who else?")
     refused = submit(staff, f"/inquiries/{inquiry.id}/answer", on=f"/inquiries/{inquiry.id}", answer=text)

@@ -16,6 +16,7 @@ from tests.correspondence.conftest import (
     CorrespondenceFixture,
     create_correspondence_fixture,
 )
+from tests.support.correspondence.buttons import press
 from tests.support.correspondence.publication import publish
 
 
@@ -55,7 +56,7 @@ def test_member_sees_confirmed_delivery_and_proof_but_not_staff_details(
     assert "123-456" in text
     assert "by Hanako" not in text
     assert signer.get(f"{delivery}/proof").status_code == 404
-    submit(staff, f"{url}/sight", on=url, sight="files")
+    press(staff, staff.get(url), "Share this file with members")
     proof = signer.get(f"{delivery}/proof")
     assert proof.data == "受領".encode()
     assert proof.headers["Content-Disposition"].startswith("attachment")

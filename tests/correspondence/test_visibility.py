@@ -15,6 +15,7 @@ from portal.correspondence.inquiries import answer_inquiry, get_inquiry_exhibits
 from portal.correspondence.models import DeliveryChannel, MemberAccess
 from portal.correspondence.visibility import set_member_access
 from tests.correspondence.conftest import AT
+from tests.support.correspondence.files import share_file
 
 FILE = Attachment("file.pdf", digest_bytes(b"file"))
 
@@ -38,10 +39,15 @@ def test_dispatch_requires_a_tracking_number_or_a_slip(scenario):
 
 
 @pytest.mark.parametrize(
-    ("access", "files"),
-    [(MemberAccess.standing, []), (MemberAccess.summaries, [None, None]), (MemberAccess.files, [FILE, FILE])],
+    ("access", "shared", "files"),
+    [
+        (MemberAccess.standing, (0, 1), []),
+        (MemberAccess.summaries, (), [None, None]),
+        (MemberAccess.summaries, (0,), [FILE, None]),
+        (MemberAccess.summaries, (1,), [None, FILE]),
+    ],
 )
-def test_member_access_setting_controls_visible_deliveries_and_responses(scenario, access, files):
+def test_member_access_setting_controls_visible_deliveries_and_responses(scenario, access, shared, files):
     delivery = dispatch(scenario, slip=FILE)
     response = db.run(
         service.record_response,
@@ -53,6 +59,8 @@ def test_member_access_setting_controls_visible_deliveries_and_responses(scenari
         assessed=dict.fromkeys((1, 2), Assessment.refused),
         file=FILE,
     )
+    for index in shared:
+        share_file(scenario.staff, (delivery, response)[index].id, FILE)
     db.run(set_member_access, scenario.staff, campaign_id=scenario.campaign_id, sight=access)
     for act, expected in ((scenario.one, files), (scenario.staff, [FILE, FILE])):
         (view,) = db.read(

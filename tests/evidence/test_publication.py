@@ -78,21 +78,15 @@ def test_exhibit_list_and_regulators_letter_say_that_the_public_edition_still_ha
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("action", ["publish", "publication"])
-def test_old_tab_confirms_only_the_warning_that_it_showed(case, action):
-    client, path = client_of(case.app, case.staff), f"/issues/{case.letter.id}"
+@pytest.mark.parametrize("choice", [{"when": "now"}, {"when": "later", "until": "2099-01-01T09:00"}])
+def test_old_tab_confirms_only_the_warning_that_it_showed(case, choice):
+    client, status = client_of(case.app, case.staff), f"/rounds/{case.letter.round_id}"
 
     def read_confirmation():
-        return (
-            lxml.html.fromstring(client.get(f"{path}/publication").text)
-            .get_element_by_id("confirm")
-            .get("value")
-        )
+        return lxml.html.fromstring(client.get(status).text).get_element_by_id("confirm").get("value")
 
     def send(value):
-        return submit(
-            client, f"{path}/{action}", on=f"{path}/publication", confirm=value, until="2099-01-01T09:00"
-        )
+        return submit(client, f"/issues/{case.letter.id}/publish", on=status, confirm=value, **choice)
 
     db.run(service.edit_exhibit, case.staff, exhibit_id=case.exhibit_id, addressee_only=True)
     old = read_confirmation()

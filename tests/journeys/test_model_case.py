@@ -317,7 +317,6 @@ def _check_press_statement(case: ModelCase) -> None:
 
 def _check_litigation_file(files: dict[str, bytes]) -> None:
     events = [
-        ("2026-10-20", "Staff note", "事務局メモ"),
         ("2026-11-16", f"{FIRST} issued", f"{FIRST}を発行"),
         ("2026-11-16", f"{FIRST} sent", f"{FIRST}を発送"),
         ("2026-11-16", "New stage: Joint letter", "「連名書簡」の段階に移行"),
@@ -353,6 +352,9 @@ def _check_litigation_file(files: dict[str, bytes]) -> None:
             assert set(re.findall(r"\S*(?:correspondence|answers)/\S+", text)) <= set(files)
         text = normalize_text(files[f"chronology.{language}.txt"].decode())
         _assert_account(text, TODAY[language] + OUTCOMES[language])
+    assert [name for name, data in files.items() if "非公式に申し入れた".encode() in data] == [
+        f"not-for-filing/notes.{language}.txt" for language in ("en", "ja")
+    ]
     assert _list_named(files["answers.ja.txt"].decode()) == list(COMPANIES)
     assert {REPLY.encode(), b"Received"} <= set(files.values())
     descriptions = [name for name in files if name.endswith(".description.txt")]

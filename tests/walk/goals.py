@@ -131,7 +131,7 @@ REMOVE_NAME = Goal("remove the name", _SIGNER, ("^Remove name", "^Remove our nam
 RECORD_REPLY = Goal("record a reply", _SECRETARY, ("^Record response", "^Correspondence$"))
 _TO_CASE = ("^View responses", _CODE, "^View your")
 ENQUIRE = Goal("raise an enquiry", _SIGNER, ("^Send enquiry", "^Submit an enquiry", *_TO_CASE))
-SHARE_FILES = Goal("share files", _SECRETARY, ("^Save$", "^Correspondence$"))
+SHARE_FILE = Goal("share a file", _SECRETARY, ("^Share this file", "^Correspondence$"))
 OFFER_EVIDENCE = Goal("offer evidence", _SIGNER, ("^Offer evidence", _CODE, "^View your"))
 REQUEST_MANDATES = Goal(
     "request mandates", _SECRETARY, ("^Request mandates", "^Next steps", "^Correspondence$")

@@ -10,6 +10,7 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
+from inspect import Parameter, signature
 from typing import Any, Final, TypeVar, get_args, get_type_hints
 
 from pydantic import TypeAdapter
@@ -36,7 +37,8 @@ class Operation:
     ``creates`` is the path of the created resource, with an ``{id}`` placeholder. ``asks`` marks a read-only
     POST. ``counted`` is a rate limit check that runs first, outside the transaction, and may raise
     `RateLimitExceeded`. ``most_bytes`` is the size limit of the request. ``prepare`` does slow work with the
-    actor and the body before the transaction starts, and its result is passed as ``prepared``.
+    actor, the body and any other arguments that it names, before the transaction starts. Its result is passed
+    as ``prepared``.
     """
 
     function: Callable[..., Any]
@@ -48,7 +50,7 @@ class Operation:
     asks: bool = False
     most_bytes: int = 1 << 20
     counted: Callable[[Actor], None] | None = None
-    prepare: Callable[[Actor, Any], object] | None = None
+    prepare: Callable[..., object] | None = None
 
     @cached_property
     def parameter_types(self) -> Mapping[str, Any]:
@@ -67,6 +69,17 @@ class Operation:
     @property
     def body(self) -> type[RequestModel] | None:
         return self.parameter_types.get("body")
+
+    @cached_property
+    def requires_body(self) -> bool:
+        """False if the function has a default for its ``body``, which a request may then omit."""
+        return signature(self.function).parameters["body"].default is Parameter.empty
+
+    def run_prepare(self, act: Actor, arguments: Mapping[str, Any]) -> object:
+        """Call ``prepare`` with those of the function's *arguments* that it takes."""
+        assert self.prepare is not None
+        names = list(signature(self.prepare).parameters)[2:]
+        return self.prepare(act, arguments["body"], **{name: arguments[name] for name in names})
 
     @property
     def paging(self) -> type[Paging] | None:

@@ -7,6 +7,7 @@ from zoneinfo import ZoneInfo
 from pydantic import Field
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.api.rest.operations import MAX_UPLOAD_REQUEST_BYTES, OperationGroup
 from portal.api.rest.schemas import (
     ACCEPT_WHOLE_FLOAT,
@@ -23,10 +24,10 @@ from portal.api.rest.schemas import (
 )
 from portal.api.rest.scopes import Scope
 from portal.core.actor import Actor, require_permission
-from portal.core.errors import FieldError, ValidationError
+from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.correspondence import dto, letter_email
+from portal.correspondence import dto, entries, file_sharing, letter_email
 from portal.correspondence import service as correspondence
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import CorrespondenceView
@@ -34,6 +35,7 @@ from portal.correspondence.models import DeliveryChannel, DeliveryState, Inquiry
 from portal.letters.installation import Installation
 from portal.letters.record.schema import EditionKind
 from portal.members.setup.settings import get_time_zone
+from portal.web.installation import current_installation
 
 api = OperationGroup("deliveries", msg("Deliveries"))
 READ, WRITE, SEND = Scope.deliveries_read, Scope.deliveries_write, Scope.deliveries_send
@@ -150,6 +152,13 @@ class Receiving(RequestModel):
     summary: Annotated[str, Field(min_length=1, max_length=8_000)]
     assessed: list[Assessing]
     file: Upload | None = None
+    is_file_shared: Annotated[bool, Field(description="Let members download the file.")] = False
+
+
+class FileSharing(RequestModel):
+    """Whether the members who can read a response may download its file."""
+
+    is_file_shared: bool
 
 
 class Attachment(ResponseModel):
@@ -205,6 +214,7 @@ class LetterResponse(ResponseModel):
     summary: str
     file: Attachment | None
     assessed: dict[int, Assessment]
+    is_file_shared: Annotated[bool, Field(description="True if members may download the file.")] = False
     void_reason: Annotated[str | None, Field(description="Set if staff voided it. Lists then omit it.")] = (
         None
     )
@@ -372,29 +382,62 @@ def list_responses(
     return paging.page(LetterResponse.of(response) for issue in issues for response in issue.responses)
 
 
+def _read_upload(act: Actor, body: Receiving) -> str | None:
+    require_permission(act, Permission.response_record)
+    return file_sharing.extract_text(body.file.read()) if body.file and body.is_file_shared else None
+
+
 @api.route(
     "POST /issues/{issue_id}/responses",
     WRITE,
     msg("Record response"),
     creates="/responses/{id}",
     most_bytes=MAX_UPLOAD_REQUEST_BYTES,
+    prepare=_read_upload,
 )
 def record_response(
-    session: Session, act: Actor, issue_id: Id, body: Receiving, house: Installation
+    session: Session, act: Actor, issue_id: Id, body: Receiving, house: Installation, prepared: str | None
 ) -> LetterResponse:
-    """Record a response, which cannot be changed later.
+    """Record a response. Only the sharing of its file can be changed later.
 
     For each demand, the latest response that answers it counts.
     """
-    require_permission(act, Permission.response_record)  # Check before storing the file.
     assessed = {item.demand: item.assessment for item in body.assessed}
     if len(assessed) < len(body.assessed):
         raise ValidationError([FieldError("assessed", msg("Specify only one outcome for each demand."))])
-    values: dict[str, Any] = body.model_dump() | {
+    values: dict[str, Any] = body.model_dump(exclude={"is_file_shared"}) | {
         "assessed": assessed,
         "file": _store_attachment(body.file, house),
     }
-    return LetterResponse.of(correspondence.record_response(session, act, issue_id=issue_id, **values))
+    return LetterResponse.of(
+        entries.record_response(session, act, issue_id=issue_id, shared_text=prepared, **values)
+    )
+
+
+def _read_stored_file(act: Actor, body: FileSharing, response_id: Id) -> str:
+    file = db.read(correspondence.get_response, act, response_id=response_id).file
+    if not (file and body.is_file_shared):
+        return ""
+    return file_sharing.extract_text(current_installation().files.get(file.digest))
+
+
+@api.route(
+    "POST /responses/{response_id}/sharing", WRITE, msg("Share a response’s file"), prepare=_read_stored_file
+)
+def share_response_file(
+    session: Session, act: Actor, response_id: Id, body: FileSharing, prepared: str
+) -> LetterResponse:
+    """Share the file with members, or stop sharing it. No other file is affected.
+
+    Returns 422 if its name, or the text of a PDF or UTF-8 file, has a withheld name or title.
+    Returns 404 if the response has no file.
+    """
+    if (file := correspondence.get_response(session, act, response_id=response_id).file) is None:
+        raise NotFound
+    file_sharing.set_file_shared(
+        session, act, entry_id=response_id, digest=file.digest, is_shared=body.is_file_shared, text=prepared
+    )
+    return LetterResponse.of(correspondence.get_response(session, act, response_id=response_id))
 
 
 @api.route("GET /responses/{response_id}", READ, msg("Get a response"))

@@ -13,6 +13,7 @@ from portal.api.rest.schemas import (
     Download,
     Id,
     IfMatch,
+    Instant,
     LongText,
     Page,
     Paging,
@@ -51,6 +52,7 @@ from portal.drafting.imports.service import (
 )
 from portal.letters import service as letters
 from portal.letters.installation import Installation
+from portal.letters.publishing import PublishChoice, publish_letter
 from portal.lib.pdf.uploads.service import CleanedPdf, clean_pdf
 
 api = OperationGroup("letters", msg("Letters"))
@@ -501,7 +503,24 @@ def download_edition(
     return Download(f"{projection['reference']}.{edition}.pdf", view.file_digest)
 
 
+class PublicationTime(RequestModel):
+    """When to publish a letter."""
+
+    when: Annotated[
+        Literal["now", "later"] | None,
+        Field(description="Default: `now`. Required if the letter's text announces an embargo."),
+    ] = None
+    until: Annotated[Instant | None, Field(description="For `later`: when the embargo ends.")] = None
+
+
+_NO_CHOICE = PublicationTime()
+
+
 @api.route("POST /issues/{issue_id}/publish", WRITE, msg("Publish an issued letter"))
-def publish_issue(session: Session, act: Actor, issue_id: Id) -> Issue:
-    """Publish the public edition permanently. Returns 409 while the letter is under embargo."""
-    return Issue.of(letters.publish_issue(session, act, issue_id=issue_id))
+def publish_issue(session: Session, act: Actor, issue_id: Id, body: PublicationTime = _NO_CHOICE) -> Issue:
+    """Publish the public edition permanently, now or later.
+
+    Publishing now returns 409 while the letter is scheduled for later.
+    """
+    choice = PublishChoice(body.when, body.until)
+    return Issue.of(publish_letter(session, act, issue_id=issue_id, choice=choice))

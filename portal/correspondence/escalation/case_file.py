@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
 from functools import cache, partial
 from typing import Any, Final
 from zoneinfo import ZoneInfo
@@ -43,6 +44,7 @@ from portal.tasks.dto import NextLink, ProgressUnit, TaskFile, TaskStep
 from portal.tasks.runner import TaskHandler, TaskProgress, TaskResult
 
 CASE_FILE_TASK: Final = "correspondence.case_file"
+_HEADING: Final = archive.FOLDERS["association"]
 
 
 def enqueue_case_file(session: Session, act: Actor, *, campaign_id: str) -> str:
@@ -151,22 +153,43 @@ def _collect_files(
     issues = [entry.issue for entry in chronology.view.issues]
     exhibit_list = case_index.write_exhibit_list(session, act, campaign_id, issues, paths)
     paths["exhibit-list.csv"] = lambda: exhibit_list
-    attachments = _name_attachments((*chronology.events, *answers), chronology.zone, act.language)
-    paths |= {path: partial(house.files.get, digest) for digest, path in attachments.items()}
-    status = list(_iter_status(session, act, chronology))
     languages = LANGUAGES if get_association(session).uses_japanese else ("en",)
+    events = [event for event in chronology.events if event.kind != "note"]
+    attachments = _name_attachments("correspondence", (*events, *answers), chronology.zone, act.language)
+    paths |= {path: partial(house.files.get, digest) for digest, path in attachments.items()}
+    paths |= _collect_notes(chronology, house, act.language, languages)
+    status = list(_iter_status(session, act, chronology))
     for language in languages:
         lines = [
-            *_format_events(chronology.events, attachments, chronology.zone, language),
+            *_format_events(_HEADING, events, attachments, chronology.zone, language),
             *(line.render(language) for line in status),
             "",
         ]
         paths[f"chronology.{language}.txt"] = "\n".join(lines).encode
         paths[f"answers.{language}.txt"] = "\n".join(
-            _format_events(answers, attachments, chronology.zone, language)
+            _format_events(_HEADING, answers, attachments, chronology.zone, language)
         ).encode
     readme = case_index.build_case_readme(issues, [*paths, "SHA256SUMS"], languages)
     paths[archive.README] = lambda: readme
+    return paths
+
+
+def _collect_notes(
+    chronology: Chronology, house: Installation, name_language: str, languages: Iterable[str]
+) -> dict[str, bundle_tasks.Fetch]:
+    """Return staff's private notes, including those on other events, in a folder of their own."""
+    notes = [
+        event if event.kind == "note" else replace(event, details=(event.staff_note,), files=())
+        for event in chronology.events
+        if event.kind == "note" or event.staff_note
+    ]
+    files = _name_attachments(case_index.NOTES_FOLDER, notes, chronology.zone, name_language)
+    paths: dict[str, bundle_tasks.Fetch] = {
+        path: partial(house.files.get, digest) for digest, path in files.items()
+    }
+    for language in languages if notes else ():
+        lines = _format_events(case_index.NOTES_HEADING, notes, files, chronology.zone, language)
+        paths[f"{case_index.NOTES_FOLDER}/notes.{language}.txt"] = "\n".join(lines).encode
     return paths
 
 
@@ -235,7 +258,9 @@ def _iter_status(session: Session, act: Actor, chronology: Chronology) -> Iterat
         yield from narrative.iter_demand_history(status, chronology, today)
 
 
-def _name_attachments(events: Iterable[CaseEvent], zone: ZoneInfo, language: str) -> dict[str, str]:
+def _name_attachments(
+    folder: str, events: Iterable[CaseEvent], zone: ZoneInfo, language: str
+) -> dict[str, str]:
     """Return each file's path by digest, named after its first event. Voided events come last."""
     paths: dict[str, str] = {}
     for event in sorted(events, key=lambda event: event.void_reason is not None):
@@ -247,16 +272,18 @@ def _name_attachments(events: Iterable[CaseEvent], zone: ZoneInfo, language: str
         title = f"{event.at.astimezone(zone):%Y-%m-%d} {title}"
         for file in filter(None, event.files):
             extension = archive.get_safe_extension(file.name)
-            paths.setdefault(
-                file.digest, case_index.choose_path("correspondence", title, extension, paths.values())
-            )
+            paths.setdefault(file.digest, case_index.choose_path(folder, title, extension, paths.values()))
     return paths
 
 
 def _format_events(
-    events: Iterable[CaseEvent], attachments: Mapping[str, str], zone: ZoneInfo, language: str
+    heading: LazyMessage,
+    events: Iterable[CaseEvent],
+    attachments: Mapping[str, str],
+    zone: ZoneInfo,
+    language: str,
 ) -> Iterator[str]:
-    yield archive.FOLDERS["association"].render(language)
+    yield heading.render(language)
     yield msg("All times are in the time zone %(zone)s.", zone=zone.key).render(language) + "\n"
     for event in events:
         title = event.message

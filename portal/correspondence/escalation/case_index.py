@@ -18,6 +18,8 @@ from portal.letters.record.redaction import is_exhibit_withheld
 from portal.members.registry.service import get_association, member_names
 from portal.works.formats.spreadsheet_export import write_safe_csv
 
+NOTES_FOLDER: Final = "not-for-filing"
+NOTES_HEADING: Final = msg("Staff’s private notes and their files. Do not file or disclose them.")
 _MAX_NAME_LENGTH: Final = 60
 """In characters. At four bytes each, a name still fits the usual limit of 255 bytes."""
 _EDITION_LABELS: Final = {"addressee": msg("Recipient edition"), "public": msg("Public edition")}
@@ -59,6 +61,7 @@ _CONTENTS: Final = (
         "{reference}/association/",
         msg("The certificate of approval, exhibit files, cover emails and, in answers/, printable receipts."),
     ),
+    (f"{NOTES_FOLDER}/", NOTES_HEADING),
     ("mandates.json", msg("Members’ mandates to negotiate.")),
     ("opinions.json", msg("Counsel’s opinions on joint negotiation.")),
     ("{reference}/checking/", archive.FOLDERS["checking"]),

@@ -10,10 +10,10 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.errors import Conflict, ValidationError
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.correspondence import case_demands, chronology, entries, forms, service, text_review
-from portal.correspondence.dto import ResponseView
+from portal.correspondence import case_demands, chronology, entries, file_sharing, forms, service, text_review
+from portal.correspondence.dto import Attachment, ResponseView
 from portal.correspondence.models import MemberAccess
 from portal.correspondence.views.base import (
     STATE_LABELS,
@@ -28,20 +28,9 @@ from portal.correspondence.visibility import get_member_access, set_member_acces
 from portal.members.views.association import get_default_time_zone
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect
-
-
-@bp.app_template_global("describe_file_sharing")
-def _describe_file_sharing(campaign_id: str) -> LazyMessage:
-    """Return who will be able to download a file that staff upload."""
-    if db.fetch(get_member_access, campaign_id) is MemberAccess.files:
-        return msg(
-            "You have chosen to share files with members. "
-            "Files are not searched, so check this one for withheld names."
-        )
-    return msg("Only staff can download this file.")
-
 
 # --- Campaign correspondence ---
 
@@ -87,23 +76,23 @@ def respond(issue_id: str) -> ResponseReturnValue:
     demands = db.read(service.list_issue_demands, current_actor(), issue_id=issue_id)
     old_id = request.args.get("replaces")
     old = db.read(service.get_response, current_actor(), response_id=old_id) if old_id else None
-    access = db.fetch(get_member_access, issue.campaign_id).value
-    defaults = _to_form_data(old) if old else {}
-    form = forms.build_response_form(demands, sight=access, shown_sight=access, **defaults)
+    form = forms.build_response_form(demands, **(_to_form_data(old) if old else {}))
     old_file = replace(old.file, name=form.file_name.data or old.file.name) if old and old.file else None
     if form.validate_on_submit():
+        upload = store_upload(form.file.data)
+        file, choice = (upload, form.is_file_shared) if upload else (old_file, form.is_old_file_shared)
         with form.catch_errors(ValidationError, Conflict, inline=False):
             saved = db.run(
                 entries.record_response,
                 current_actor(),
                 replaces=old_id,
-                sight=form.get_changed_access(),
+                shared_text=_extract_text(file) if file and choice.data else None,
                 issue_id=issue_id,
                 received_at=form_time_to_utc(form.received_at.data),
                 from_text=form.from_text.data or "",
                 summary=form.summary.data or "",
                 assessed=form.get_assessments(),
-                file=store_upload(form.file.data) or old_file,
+                file=file,
             )
             return ask_if_hidden(
                 saved, flash_and_redirect(msg("Response recorded."), ".index", campaign_id=issue.campaign_id)
@@ -115,6 +104,7 @@ def respond(issue_id: str) -> ResponseReturnValue:
         demands=demands,
         old_file=old_file,
         may_share=current_actor().may(Permission.campaign_edit),
+        access=db.fetch(get_member_access, issue.campaign_id),
         problems=form.problems,
     )
     return page, form.status_code
@@ -126,8 +116,32 @@ def _to_form_data(old: ResponseView) -> dict[str, Any]:
         "from_text": old.from_text,
         "summary": old.summary,
         "file_name": old.file and old.file.name,
+        "is_old_file_shared": old.is_file_shared,
         **{f"demand_{number}": outcome for number, outcome in old.assessed.items()},
     }
+
+
+def _extract_text(file: Attachment) -> str:
+    return file_sharing.extract_text(current_installation().files.get(file.digest))
+
+
+@route(bp, "/campaigns/<campaign_id>/entries/<entry_id>/share", Permission.campaign_edit, methods=("POST",))
+def share_file(campaign_id: str, entry_id: str) -> ResponseReturnValue:
+    """Share one file of a response or delivery with members, or stop sharing it."""
+    act, is_shared = current_actor(), request.form.get("do") == "share"
+    db.read(entries.get_entry, act, campaign_id=campaign_id, entry_id=entry_id)  # 404 for another case's.
+    file = db.read(file_sharing.get_file, act, entry_id=entry_id, digest=request.form.get("digest", ""))
+    text = _extract_text(file) if is_shared else ""
+    db.run(
+        file_sharing.set_file_shared,
+        act,
+        entry_id=entry_id,
+        digest=file.digest,
+        is_shared=is_shared,
+        text=text,
+    )
+    message = msg("The file is now shared.") if is_shared else msg("Only staff can download this file.")
+    return flash_and_redirect(message, ".index", campaign_id=campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/texts", Permission.response_record, methods=("GET", "POST"))

@@ -18,8 +18,11 @@ from portal.letters.current_copy import CurrentCopy, find_copy
 from portal.letters.issuance.sealing_status import SealingStatus, get_sealing_status
 from portal.letters.preflight.publication import find_publication_warning
 from portal.letters.press_text import PressText
+from portal.letters.publishing import find_embargo_legend
 from portal.letters.register.addenda import LetterAddenda
+from portal.letters.views.letters import PublishForm
 from portal.web.context import current_actor
+from portal.web.jinja.filters import get_user_timezone
 
 
 @dataclass(frozen=True)
@@ -29,6 +32,8 @@ class PublicationPreview:
     press: PressText
     statement: Document
     warning: LazyMessage | None
+    embargo_legend: str | None
+    form: PublishForm
 
 
 @dataclass(frozen=True)
@@ -41,7 +46,7 @@ class IssuedPanel:
     addenda: LetterAddenda | None = None
     copy: CurrentCopy | None = None
     publication: PublicationPreview | None = None
-    """None unless the user can publish the letter now."""
+    """None unless the user can publish the letter, or change its time."""
 
 
 @bp.app_template_global()  # For letters/show.html, whose view cannot import this package.
@@ -54,18 +59,25 @@ def load_issued_panel(issue_id: str) -> IssuedPanel:
     if not issue.editions:
         return IssuedPanel(letter)
     embargo = db.fetch(letters.get_embargo_end, issue_id)
-    is_publishable = issue.is_in_force and issue.state == "sealed" and not embargo
+    is_publishable = issue.is_in_force and issue.state == "sealed"
     return IssuedPanel(
         letter,
         embargo=embargo,
         addenda=db.read(letters.get_addenda, act, issue_id=issue_id, name="addressee", internal=True),
         copy=db.read(find_copy, act, issue_id=issue_id),
-        publication=_preview_publication(letter)
+        publication=_preview_publication(letter, embargo)
         if is_publishable and act.may(Permission.letter_publish)
         else None,
     )
 
 
-def _preview_publication(letter: IssueCorrespondence) -> PublicationPreview:
+def _preview_publication(letter: IssueCorrespondence, embargo: datetime | None) -> PublicationPreview:
     press, statement = preview_press_statement(letter.issue.id, letter.is_delivered)
-    return PublicationPreview(press, statement, db.fetch(find_publication_warning, letter.issue.id))
+    legend = db.fetch(find_embargo_legend, letter.issue.id)
+    form = PublishForm(
+        formdata=None,
+        when="later" if embargo else None if legend else "now",
+        until=embargo and embargo.astimezone(get_user_timezone()),
+    )
+    warning = db.fetch(find_publication_warning, letter.issue.id)
+    return PublicationPreview(press, statement, warning, legend, form)

@@ -1,4 +1,4 @@
-"""Public pages and files of published letters, and the embargo and preview pages for staff."""
+"""Public pages and files of published letters, and the press pages for staff."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from portal.core.digest import digest_of
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.correspondence import forms, preview_image
+from portal.correspondence import preview_image
 from portal.correspondence.escalation import press
 from portal.correspondence.public_schedule import PublicSchedule, load_public_schedule
-from portal.correspondence.views.base import bp, form_time_to_utc
+from portal.correspondence.views.base import bp
 from portal.correspondence.views.deliveries import get_letter_deliveries
 from portal.document.document import Document, document_from_json
 from portal.drafting.views.letters import send_image
@@ -187,24 +187,14 @@ def preview_press_statement(issue_id: str, is_delivered: bool) -> tuple[press_te
 
 @route(bp, "/issues/<issue_id>/publication", Permission.letter_publish, methods=("GET", "POST"))
 def publication(issue_id: str) -> ResponseReturnValue:
-    """Edit the press statement, or set the embargo with it."""
-    act, typed = current_actor(), press_text.read_press_fields(request.form)
+    """Edit the press statement."""
+    act, form = current_actor(), Form()
+    typed = press_text.read_press_fields(request.form)
     page = db.read(letters.preview_publication, act, issue_id=issue_id)
-    form, is_saving = forms.EmbargoForm(), "save" in request.form and typed is not None
-    result = submit_form(
-        Form() if is_saving else form,
-        lambda: (
-            db.run(press_text.save_press_text, act, issue_id=issue_id, press=typed)
-            if is_saving and typed
-            else db.run(
-                embargo.set_embargo,
-                act,
-                issue_id=issue_id,
-                until=form_time_to_utc(form.until.data),
-                confirmed=request.form.get("confirm", ""),
-                press=typed,
-            )
-        ),
+    result = (
+        submit_form(form, lambda: db.run(press_text.save_press_text, act, issue_id=issue_id, press=typed))
+        if typed
+        else FormRedisplay(200)
     )
     if isinstance(result, FormRedisplay):
         saved = db.fetch(press_text.find_press_text, issue_id)
@@ -222,8 +212,8 @@ def publication(issue_id: str) -> ResponseReturnValue:
             is_in_force=page.sequel.stands,
             problems=result.problems,
         ), result.status
-    message = msg("Press statement saved.") if is_saving else msg("Embargo set.")
-    if is_saving and typed and not typed.is_public:
+    message = msg("Press statement saved.")
+    if typed and not typed.is_public:
         message = msg("Press statement saved. It will not be published with the letter.")
     return flash_and_redirect(message, ".publication", issue_id=issue_id)
 
@@ -232,8 +222,9 @@ def publication(issue_id: str) -> ResponseReturnValue:
 def cancel_embargo(issue_id: str) -> ResponseReturnValue:
     """Cancel the embargo without publishing the letter."""
     db.run(embargo.cancel_embargo, current_actor(), issue_id=issue_id)
+    round_id = db.read(letters.get_issue, current_actor(), issue_id).round_id
     return flash_and_redirect(
-        msg("Embargo cancelled. The letter remains unpublished."), ".publication", issue_id=issue_id
+        msg("Embargo cancelled. The letter remains unpublished."), "status.show", round_id=round_id
     )
 
 

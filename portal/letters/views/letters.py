@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 import json
-from datetime import datetime
+from datetime import UTC, datetime
 from functools import partial
 
 from flask import Response, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from flask_wtf.file import FileField, FileRequired
-from wtforms import SelectField, StringField, TextAreaField
-from wtforms.validators import DataRequired, Length
+from wtforms import DateTimeLocalField, RadioField, SelectField, StringField, TextAreaField
+from wtforms.validators import DataRequired, Length, Optional
 
 from portal import db
 from portal.audit.hold import find_hold
 from portal.core.errors import (
-    Conflict,
     FieldError,
     NotFound,
     PortalError,
@@ -25,10 +24,10 @@ from portal.core.errors import (
     StepUpRequiredError,
     ValidationError,
 )
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity.views.security import resolve_link_token
-from portal.letters import current_copy, press_text, service, supplements
+from portal.letters import current_copy, press_text, publishing, service, supplements
 from portal.letters.bundles import tasks as bundle_tasks
 from portal.letters.file_names import build_file_name
 from portal.letters.issuance import cancellation, download_links, preview
@@ -47,12 +46,36 @@ from portal.signoffs.views.links import render_expired_link
 from portal.web.access import public, route
 from portal.web.context import current_actor, current_language
 from portal.web.form_errors import collect_form_errors
-from portal.web.forms import Form, StepUpForm
+from portal.web.forms import Form, FormRedisplay, StepUpForm, submit_form, validate_year
 from portal.web.installation import current_installation
+from portal.web.jinja.filters import get_user_timezone
 from portal.web.page_pictures import send_thumbnail
 from portal.web.responses import flash_and_redirect
 
 bp.add_app_template_test(is_confidential, "confidential")
+
+
+class PublishForm(Form):
+    """Publish a letter now or later."""
+
+    when = RadioField(
+        _l("When to publish"),
+        [Optional()],
+        choices=[("now", _l("Publish now")), ("later", _l("Publish later"))],
+        id="publish-when",
+    )
+    until = DateTimeLocalField(
+        _l("Publication date and time"),
+        [Optional(), validate_year],
+        format=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"],
+        id="publish-until",
+    )
+
+    def get_choice(self) -> publishing.PublishChoice:
+        """Return the submitted choice, with the confirmation and press statement that the page adds."""
+        until = self.until.data and self.until.data.replace(tzinfo=get_user_timezone()).astimezone(UTC)
+        press = press_text.read_press_fields(request.form)
+        return publishing.PublishChoice(self.when.data or None, until, request.form.get("confirm", ""), press)
 
 
 class IssueForm(StepUpForm):
@@ -171,7 +194,7 @@ def _render_issue_page(
     issue_id: str,
     form: WithdrawForm,
     problems: tuple[FieldError, ...] = (),
-    error: LazyMessage | None = None,
+    refused: PublishForm | None = None,
 ) -> str:
     act = current_actor()
     issue = db.read(service.get_issue, act, issue_id)
@@ -197,7 +220,7 @@ def _render_issue_page(
         editions=editions,
         withdraw=form,
         problems=problems,
-        error=error,
+        refused=refused,
         departed=withdrawn,
         holds=quorum_holds,
         sealing_status=db.read(get_sealing_status, act, issue_id) if issue.state == "reserved" else None,
@@ -222,19 +245,23 @@ def _get_addenda_context(issue_id: str) -> dict[str, object]:
 
 @route(bp, "/issues/<issue_id>/publish", Permission.letter_publish, methods=("POST",))
 def publish(issue_id: str) -> ResponseReturnValue:
-    """Publish the public edition."""
-    try:
-        issue = db.run(
-            press_text.publish_with_press_text,
-            current_actor(),
-            issue_id=issue_id,
-            confirmed=request.form.get("confirm", ""),
-            shown=press_text.read_press_fields(request.form),
-        )
-    except Conflict as error:
-        form = WithdrawForm(formdata=None).bind_to(issue_id)
-        return _render_issue_page(issue_id, form, error=error.sentence), error.status
-    message = msg("%(reference)s has been published.", reference=issue.reference)
+    """Publish the public edition, now or later."""
+    form = PublishForm()
+    issue = submit_form(
+        form,
+        lambda: db.run(
+            publishing.publish_letter, current_actor(), issue_id=issue_id, choice=form.get_choice()
+        ),
+    )
+    if isinstance(issue, FormRedisplay):
+        form.problems = issue.problems
+        withdraw_form = WithdrawForm(formdata=None).bind_to(issue_id)
+        return _render_issue_page(issue_id, withdraw_form, refused=form), issue.status
+    message = (
+        msg("%(reference)s has been published.", reference=issue.reference)
+        if issue.published_at
+        else msg("Embargo set.")
+    )
     return flash_and_redirect(message, "status.show", round_id=issue.round_id)
 
 

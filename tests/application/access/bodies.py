@@ -15,6 +15,7 @@ from zoneinfo import ZoneInfo
 
 from portal import db
 from portal.core.actor import system_actor
+from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.correspondence.escalation import mandates
@@ -361,6 +362,7 @@ BODIES: Mapping[str, BodySource] = {
         "decision": "cleared", "reason": "Their share is small.", "outside_counsel": "Quay Law",
     },
     "correspondence.publication": {"until": _SOON},
+    "correspondence.share_file": {"do": "share", "digest": digest_bytes(b"answer")},
     "correspondence.sight": {"sight": "summaries"},
     "correspondence.supplements": {"kind": "correction", "text_en": "Read 2 for 3."},
     "correspondence.withdraw_name": {},

@@ -23,8 +23,7 @@ from portal.correspondence.demand_status import Assessment
 from portal.correspondence.dto import Attachment
 from portal.correspondence.escalation import mandates
 from portal.correspondence.inquiries import raise_inquiry
-from portal.correspondence.models import DeliveryChannel, MemberAccess
-from portal.correspondence.visibility import set_member_access
+from portal.correspondence.models import DeliveryChannel
 from portal.document.edits import ChangeKind, TextChange
 from portal.drafting import service as drafting
 from portal.drafting import visibility, working_copy
@@ -63,6 +62,7 @@ from portal.works.formats.spreadsheet import read_works_file
 from portal.works.lists.service import delete_row, get_works_list
 from portal.works.lists.uploads import confirm_upload, save_upload
 from tests.support.arguments import make_offline_entry, make_submitted
+from tests.support.correspondence.files import share_file
 from tests.support.issuing import issue_letter
 from tests.support.read_confirmations import store_read_confirmation
 from tests.support.scenarios.corrections import load_texts, propose_texts
@@ -497,13 +497,7 @@ def _add_correspondence(
             db.run(
                 correspondence.confirm_delivery, staff, delivery_id=delivery.id, at=staff.at, proof=receipt
             )
-    campaign_id = db.read(correspondence.get_correspondence_issue, staff, issue_id=issue_id).campaign_id
-    db.run(
-        set_member_access,
-        staff,
-        campaign_id=campaign_id,
-        sight=MemberAccess.files,
-    )
+            share_file(staff, delivery.id, receipt)
     demands = db.read(correspondence.list_issue_demands, staff, issue_id=issue_id)
     response = db.run(
         correspondence.record_response,
@@ -515,6 +509,7 @@ def _add_correspondence(
         assessed={demand.number: Assessment.refused for demand in demands},
         file=Attachment("answer.pdf", installation.files.put(b"answer")),
     )
+    share_file(staff, response.id, response.file)
     result.shared["response_id"] = result.shared["entry_id"] = response.id
     for actor in actors:
         inquiry = db.run(

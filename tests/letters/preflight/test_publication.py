@@ -66,8 +66,7 @@ def test_publishing_a_letter_not_drafted_for_publication_needs_confirmation(port
     choose(portal, "nothing")
     staff, issue = portal.scenario.staff, portal.issue()
     page, until = f"/issues/{issue.id}", staff.at + timedelta(days=1)
-    for path in (f"/rounds/{issue.round_id}", f"{page}/publication"):
-        assert 'name="confirm"' in portal.get(staff, path)
+    assert 'name="confirm"' in portal.get(staff, f"/rounds/{issue.round_id}")
     with pytest.raises(Conflict, match="not drafted for publication"):
         db.run(embargo.set_embargo, staff, issue_id=issue.id, until=until)
     db.run(embargo.set_embargo, staff, issue_id=issue.id, until=until, confirmed=True)

@@ -128,10 +128,15 @@ def correspond(case: Case) -> Stage:
         )
         yield from case.press(question, "^Do not share")
     tab = yield from case.manage(
-        goals.RECORD_REPLY, reply, file="reply.txt", summary="They will talk.\nNo date is set.", **outcomes
+        goals.RECORD_REPLY,
+        reply,
+        file="reply.txt",
+        is_file_shared="y",
+        summary="They will talk.\nNo date is set.",
+        **outcomes,
     )
     notice = case.find_signer(discreet).inbox[-1]
-    open_links(case, (yield from case.pursue(tab, goals.SHARE_FILES, sight="files")))
+    open_links(case, (yield from case.pursue(tab, goals.SHARE_FILE)))
     enquiry = yield from case.answer(case.parts.newcomer, goals.ENQUIRE, exhibits="claim.txt")
     yield from case.press(enquiry, "claim.txt")
     tab = yield from case.answer(discreet, goals.OFFER_EVIDENCE)

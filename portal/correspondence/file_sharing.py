@@ -1,0 +1,69 @@
+"""Share the file of a response or delivery with members. Each file is staff-only until it is chosen."""
+
+from __future__ import annotations
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.audit import log
+from portal.campaigns import service as campaigns
+from portal.campaigns import sharing
+from portal.campaigns.secrets import MEMBERS
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict, NotFound
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.correspondence.dto import Attachment
+from portal.correspondence.models import Delivery, Response, SharedEntryFile
+from portal.letters.register.queries import get_issue_row
+from portal.lib.pdf.uploads.service import UnusablePdfError, clean_pdf
+
+
+def extract_text(data: bytes) -> str:
+    """Return the text of a PDF or a UTF-8 file, or "" if it cannot be read. Call it outside a transaction."""
+    try:
+        if b"%PDF-" in data[:1024]:
+            return "\n".join(paragraph for page in clean_pdf(data).texts for paragraph in page)
+        return data.decode()
+    except UnusablePdfError, UnicodeDecodeError:
+        return ""
+
+
+def get_file(session: Session, act: Actor, *, entry_id: str, digest: str) -> Attachment:
+    """Return a file of a response or delivery, for staff who may share it. May raise `NotFound`."""
+    require_permission(act, Permission.campaign_edit)
+    if name := _get_entry(session, entry_id).file_names.get(digest):
+        return Attachment(name, digest)
+    raise NotFound
+
+
+def set_file_shared(
+    session: Session, act: Actor, *, entry_id: str, digest: str, is_shared: bool, text: str
+) -> None:
+    """Let the members who can read an entry download one of its files, or stop them.
+
+    *text* is the result of `extract_text`, if the file *is_shared*. It and the file's name must pass
+    `sharing.require_shareable`. Raise `Conflict` if the entry is void.
+    """
+    file = get_file(session, act, entry_id=entry_id, digest=digest)
+    entry = _get_entry(session, entry_id)
+    campaign_id = get_issue_row(session, entry.issue_id).campaign_id
+    campaigns.lock_campaign(session, campaign_id)
+    if entry.void_reason:
+        raise Conflict(msg("This entry has been voided."))
+    if is_shared:
+        files = [sharing.SharedFile("file", file.name, text)]
+        sharing.require_shareable(session, act, campaign_id, MEMBERS, {}, files)
+        session.merge(SharedEntryFile(entry_id=entry_id, digest=digest))
+    else:
+        session.execute(sa.delete(SharedEntryFile).filter_by(entry_id=entry_id, digest=digest))
+    kind = "correspondence:file:shared" if is_shared else "correspondence:file:unshared"
+    log.append(session, act, kind, entry_id, {"campaign": campaign_id, "file": digest})
+    session.flush()
+    session.expire(entry)  # It caches which of its files are shared.
+
+
+def _get_entry(session: Session, entry_id: str) -> Response | Delivery:
+    if entry := session.get(Response, entry_id) or session.get(Delivery, entry_id):
+        return entry
+    raise NotFound

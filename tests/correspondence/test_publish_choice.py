@@ -1,0 +1,103 @@
+"""Publish offers now or later, and has no default for a letter that announces an embargo."""
+
+from datetime import UTC, datetime
+
+import pytest
+from lxml import html
+
+from portal import db
+from portal.letters import service as letters
+from portal.letters.publishing import is_embargo_legend
+from tests.api.scenario import create_api_client
+from tests.application.small_app import client_of, small_app
+from tests.correspondence.issued_letter import IssuedLetterFixture
+from tests.letters.world import copy_app_keys
+from tests.support.correspondence.buttons import press
+
+LEGEND = "報道解禁：2999年1月20日"
+
+
+@pytest.fixture
+def embargoed(tmp_path, database, make_scenario):
+    """Yield the application and a sealed letter whose Japanese text has `LEGEND`."""
+    copy_app_keys(tmp_path)
+    with small_app(tmp_path, database) as app:
+        scenario = make_scenario(6, officers=1)
+        scenario.publish(change=lambda code, text: f"{text}\n\n{LEGEND}" if code == "ja" else text)
+        yield app, IssuedLetterFixture(scenario, app.extensions["rensho-house"])
+
+
+def read_form(page):
+    (form,) = html.fromstring(page.text).xpath("//form[.//*[@name='until']]")
+    return dict(form.form_values())
+
+
+def get_outcome(issued):
+    return issued.run(letters.get_issue).state, db.fetch(letters.get_embargo_end, issued.letter.id)
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "EMBARGOED UNTIL 20 JANUARY 2999, 09:00 CET",
+        "Embargoed",
+        "**Strictly under embargo**",
+        "Press release – embargo: Monday, 00:01",
+        "Not for publication or broadcast before noon on 3 May",
+        "Hold for release",
+        "【情報解禁】1月20日（水）9時",
+        "解禁日時：1月20日",
+        "1月20日9時解禁",
+        "1月20日まで公表不可",
+    ],
+)
+def test_embargo_legend_is_recognised(line):
+    assert is_embargo_legend(line)
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "For immediate release",
+        "Embargoed goods are held at the port.",
+        "We ask you to lift the trade embargo.",
+        "Do not extend the embargo until you have consulted us.",
+        "副業の解禁を求めます。",
+    ],
+)
+def test_other_lines_are_not_embargo_legends(line):
+    assert not is_embargo_legend(line)
+
+
+def test_embargoed_letter_waits_for_a_choice(embargoed):
+    app, issued = embargoed
+    staff = client_of(app, issued.scenario.staff)
+    status = staff.get(f"/rounds/{issued.round.id}")
+    assert "when" not in read_form(status)
+    assert LEGEND in status.text
+    refused = press(staff, status, "Publish letter", with_press="1")
+    assert (refused.status_code, read_form(refused)["with_press"]) == (422, "1")
+    api, path = create_api_client(app), f"/api/v1/issues/{issued.letter.id}/publish"
+    answer = api.post(path)
+    assert (answer.status_code, [one["where"] for one in answer.json["problems"]]) == (422, ["when"])
+    assert get_outcome(issued) == ("sealed", None)
+    assert api.post(path, json={"when": "later", "until": "2099-01-20T08:00:00Z"}).status_code == 200
+    assert get_outcome(issued) == ("sealed", datetime(2099, 1, 20, 8, tzinfo=UTC))
+    assert api.post(path).status_code == 409
+    press(staff, staff.get(status.request.path), "Cancel embargo")
+    assert api.post(path, json={"when": "now"}).json["state"] == "published"
+
+
+def test_typed_time_never_publishes_now_and_can_be_changed(app_and_letter):
+    app, issued = app_and_letter
+    staff = client_of(app, issued.scenario.staff)
+    status = staff.get(f"/rounds/{issued.round.id}")
+    assert read_form(status)["when"] == "now"
+    assert press(staff, status, "Publish letter", when="later").status_code == 422
+    refused = press(staff, status, "Publish letter", until="2099-01-20T09:00")
+    assert get_outcome(issued) == ("sealed", None)
+    status = press(staff, refused, "Publish letter", when="later")
+    assert get_outcome(issued) == ("sealed", datetime(2099, 1, 20, 0, tzinfo=UTC))
+    assert read_form(status)["until"] == "2099-01-20T09:00"
+    press(staff, status, "Change publication time", until="2099-01-21T09:00")
+    assert get_outcome(issued) == ("sealed", datetime(2099, 1, 21, 0, tzinfo=UTC))
