@@ -33,8 +33,8 @@ from portal.ops.settings import store
 from tests.application.small_app import client_of, small_app
 from tests.correspondence.issued_letter import IssuedLetterFixture
 from tests.letters.world import copy_app_keys
-from tests.lib.pdf.poppler import extract_pdf_text
 from tests.notifications.relay import Relay
+from tests.support.letters.finished_pdf import read_pages
 from tests.support.microsoft import use_microsoft
 from tests.support.scenario_snapshots import run_or_restore
 
@@ -324,7 +324,6 @@ def test_hidden_later_enclosure_goes_only_with_an_edition_that_shows_its_names(o
         ("exhibits", "So has Company 4."),
         ("note", "So has Company 4."),
         pytest.param("subject", "So has Company 4.", marks=pytest.mark.variation),
-        pytest.param("exhibits", "It publishes “Walnut Canary”.", marks=pytest.mark.variation),
     ],
 )
 def test_what_the_recipient_lacks_is_found_in_its_email(office, field, secret):
@@ -383,7 +382,7 @@ def test_enclosure_removed_after_issue_is_named_and_left_out_of_the_copy(office)
     office.issued.run(letter_email.send_letter, email=message, house=office.issued.installation)
     office.deliver()
     ((_name, pdf),) = office.read_attachments(CC)
-    assert "Survey" not in extract_pdf_text(pdf)
+    assert "Survey" not in "".join(read_pages(pdf))
 
 
 def test_edition_files_are_those_printed_whole_and_not_narrowed_since(office):

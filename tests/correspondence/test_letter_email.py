@@ -44,9 +44,9 @@ from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of, small_app
 from tests.correspondence.issued_letter import IssuedLetterFixture, issue_or_restore
 from tests.letters.world import copy_app_keys
-from tests.lib.pdf.poppler import extract_pdf_text
 from tests.notifications.relay import Relay
 from tests.support.correspondence.races import run_in_race
+from tests.support.letters.finished_pdf import read_pages
 from tests.support.scenarios.bounce_reports import make_report
 from tests.support.scenarios.mail_queue import list_message_rows
 
@@ -480,7 +480,7 @@ def test_copy_omits_a_removed_name_and_the_sealed_public_edition_needs_a_confirm
     office.discard_other_mail()
     office.work()
     (pdf,) = attachments(office.received(CC)[0]).values()
-    assert re.findall(r"Company \d", extract_pdf_text(pdf)) == ["Company 2"]
+    assert re.findall(r"Company(\d)", "".join(read_pages(pdf))) == ["2"]
     assert digest_bytes(pdf) in db.read(list_referenced_digests, office.staff, where=db.PERMANENT_FILES)
 
     assert list_problem_fields(office, LetterEmail([PRESS], edition=EditionKind.public)) == [

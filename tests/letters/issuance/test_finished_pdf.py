@@ -2,17 +2,20 @@
 
 import io
 import json
+from dataclasses import replace
 
 import pytest
 
 from portal import db
 from portal.audit import log
-from portal.core.errors import Conflict
+from portal.core.errors import Conflict, ValidationError
 from portal.correspondence.email_draft import build_draft
+from portal.correspondence.letter_email import LetterEmail, send_letter
 from portal.letters.issuance import preview
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance.cancellation import cancel_issue
 from portal.letters.service import find_letter_issue, get_issue
+from portal.letters.supplements import withdraw_name
 from portal.letters.verification.pdf_reader import SealedPdf
 from portal.letters.verification.service import check_file
 from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, list_layout_numbers
@@ -107,3 +110,19 @@ def test_record_without_the_approved_pdf_is_not_sealed_and_can_be_cancelled(site
     reissued = issue_letter(site.app, scenario).issue
     edition = db.read(get_issue, staff, issue_id=reissued.id).editions[0]
     assert house.files.get(edition.file_digest).startswith(house.files.get(digest))
+
+
+@pytest.mark.integration
+def test_copy_of_a_finished_pdf_with_a_removed_name_needs_a_confirmation(site):
+    scenario, staff, house = site.scenario, site.scenario.staff, site.app.extensions["rensho-house"]
+    publish_pdf(staff, scenario.letter_id, make_pdf("Lower the fee."), house.files)
+    issue_id = issue_letter(site.app, scenario).issue.id
+    db.run(withdraw_name, scenario.signatories[scenario.member_ids[0]], issue_id=issue_id)
+    email = LetterEmail(["legal@recipient.example"], ["desk@courier.example"])
+    with pytest.raises(ValidationError) as error:
+        db.run(send_letter, staff, issue_id=issue_id, email=email, house=house)
+    assert [problem.where for problem in error.value.problems] == ["accept_withheld"]
+    sent = db.run(
+        send_letter, staff, issue_id=issue_id, email=replace(email, accept_withheld=True), house=house
+    )
+    assert [one.is_copy for one in sent] == [False, True]
