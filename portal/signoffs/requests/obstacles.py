@@ -35,9 +35,7 @@ _INVITATION_REASONS: Final = {
     "redirected": msg("The signer suggested a colleague instead of accepting an account."),
     "revoked": msg("The signer’s invitation to an account was revoked."),
 }
-_CHANGE_SIGNER: Final = msg(
-    "Select “Change signer” and enter someone else, or the same person to send a new invitation."
-)
+_SEND_LINK: Final = msg("Select “Send link” to invite them again, or change the signer.")
 
 
 @dataclass(frozen=True)
@@ -77,7 +75,7 @@ def map_obstacles(session: Session, round_id: str) -> Mapping[str, Obstacle]:
 def map_draft_obstacles(session: Session, letter_id: str) -> Mapping[str, Obstacle]:
     """Return the obstacles of the signers who need a new invitation to comment on a draft, by member id."""
     return {
-        row.member_id: Obstacle(_INVITATION_REASONS["revoked"], _CHANGE_SIGNER)
+        row.member_id: Obstacle(_INVITATION_REASONS["revoked"], _SEND_LINK, needs_link=True)
         for row in _query_revoked_commenters(session, letter_id)
         if is_stranded(session, row, get_request_stage(session, row))
     }
@@ -112,8 +110,7 @@ def _check_account(row: Any, *, must_sign_in: bool) -> Obstacle | None:
 
 def _check_standard(row: Any, *, must_sign_in: bool) -> Obstacle | None:
     if must_sign_in and not (row.has_account or row.is_disabled):
-        remedy = msg("Select “Send link” to invite them again, or change the signer.")
-        return Obstacle(_explain_missing_account(row), remedy, needs_link=True)
+        return Obstacle(_explain_missing_account(row), _SEND_LINK, needs_link=True)
     return _check_account(row, must_sign_in=must_sign_in)
 
 
@@ -134,7 +131,10 @@ def _check_strict(row: Any, seats: Sequence[SeatView]) -> Obstacle | None:
             msg("The signer’s account does not have the Signer role."),
             msg("Change their role on the company’s page, or change the signer."),
         )
-    return Obstacle(_explain_missing_account(row), _CHANGE_SIGNER)
+    return Obstacle(
+        _explain_missing_account(row),
+        msg("Select “Change signer” and enter someone else, or the same person to send a new invitation."),
+    )
 
 
 def _explain_missing_account(row: Any) -> LazyMessage:

@@ -17,6 +17,7 @@ from portal.sending.review import check_review
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
 from portal.signoffs.rounds.closing import abandon_letter, cancel_round, close_round
+from portal.signoffs.rounds.reminders import send_link
 from portal.signoffs.rounds.terms import RoundTerms
 from tests.application.small_app import client_of
 from tests.signoffs.requests.helpers import configure
@@ -69,7 +70,7 @@ def test_status_lists_a_commenter_who_needs_a_new_invitation(app, letter):
     assert reason not in staff.get(status).text
     db.run(revoke_pending_invitations, letter.staff)
     assert staff.get(status).text.count(reason) == 2
-    manage(letter, requests.resend_request)
+    manage(letter, send_link)
     assert staff.get(status).text.count(reason) == 1
 
 
