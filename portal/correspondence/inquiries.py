@@ -5,7 +5,7 @@ An inquiry and its exhibits are never visible to other members.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -77,10 +77,12 @@ def raise_inquiry(
     url: str | None = None,
     exhibits: Sequence[Attachment] = (),
     member_id: str | None = None,
+    file_texts: Mapping[str, str] | None = None,
 ) -> InquiryView:
     """Create an inquiry for the actor's member or, as staff, for the signatory member *member_id*.
 
-    Raise `NotFound` unless the actor takes part in the campaign.
+    What staff enter must pass `require_shareable`, with *file_texts* by digest. Raise `NotFound` unless the
+    actor takes part in the campaign.
     """
     require_inquirer(session, act, campaign_id)
     member_id = act.member_id or member_id
@@ -93,7 +95,7 @@ def raise_inquiry(
             [FieldError("exhibits", msg("Attach no more than %(n)s files.", n=MAX_INQUIRY_EXHIBITS))]
         )
     if act.is_staff:
-        files = [SharedFile("exhibits", exhibit.name) for exhibit in exhibits]
+        files = [SharedFile("exhibits", one.name, (file_texts or {}).get(one.digest)) for one in exhibits]
         require_shareable(
             session, act, campaign_id, Reader.member(member_id), {"text": text, "url": url}, files
         )

@@ -21,6 +21,8 @@ from portal.api.auth.tokens import create_token
 from portal.api.rest.scopes import Scope
 from portal.core.permissions import POLICY, STAFF_ROLES
 from portal.correspondence import service as correspondence
+from portal.correspondence.demand_status import Assessment
+from portal.correspondence.dto import Attachment
 from portal.correspondence.inquiries import raise_inquiry
 from portal.correspondence.models import DeliveryChannel
 from portal.correspondence.text_review import list_texts_to_check
@@ -120,7 +122,17 @@ POSTED = {"channel": "post", "to_text": "Counsel"}
 EMAIL = {"to": "office@recipient.example", "cc": "desk@press.example"}
 ISSUED = (
     Probe("correspondence.answer", "answer"),
-    Probe("correspondence.inquire", "text", {"member": "{member_id}"}),
+    Probe(
+        "correspondence.inquire",
+        {"text": "{text}", "exhibits": Pdf()},
+        {"member": "{member_id}", "text": "News?"},
+    ),
+    Probe("correspondence.share_file", {"digest": "{file_digest}"}, {"do": "share"}),
+    Probe(
+        "correspondence.respond",
+        {"file": Pdf()},
+        {**REPLY, "received_at": "{now_field}", "is_file_shared": "y"},
+    ),
     Probe("correspondence.email_signatories", "message_en"),
     Probe("correspondence.send", "subject note copy_note", EMAIL),
     Probe("correspondence.prepare", "to_text tracking", POSTED),
@@ -133,6 +145,12 @@ ISSUED = (
     Probe("v1.send_to_recipient", "subject note copy_note", {key: [value] for key, value in EMAIL.items()}),
     Probe("v1.prepare_delivery", "to_text tracking", POSTED),
     Probe("v1.record_delivery", "to_text tracking", POSTED),
+    Probe("v1.share_response_file", {"is_file_shared": True}),
+    Probe(
+        "v1.record_response",
+        {"file": Pdf()},
+        {**REPLY, "received_at": "{now}", "assessed": "{assessed}", "is_file_shared": True},
+    ),
     Probe("v1.dispatch_delivery", "tracking", {"at": "{now}"}),
     Probe("v1.confirm_delivery", {"proof": {"name": "{text}.txt", "content": "Y2xpcA=="}}, {"at": "{now}"}),
     Probe(
@@ -338,6 +356,19 @@ def test_withheld_name_is_stopped_after_issuing(stage):
         "inquiry_id": inquiry.id,
         "assessed": [{"demand": one.number, "assessment": "refused"} for one in demands],
     }
+
+    file = Attachment("reply.pdf", case.installation.files.put(make_pdf(f"For {NAME}")))
+    assessed = {demand.number: Assessment.refused for demand in demands}
+    reply = db.run(
+        correspondence.record_response,
+        staff,
+        **issue,
+        **REPLY,
+        received_at=staff.at,
+        assessed=assessed,
+        file=file,
+    )
+    values |= {"entry_id": reply.id, "response_id": reply.id, "file_digest": file.digest}
 
     def prepare_delivery(probe):
         """Give each probe a delivery of its own, because one hidden text hides the whole entry."""

@@ -11,6 +11,7 @@ from portal.core.errors import ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.correspondence import forms
+from portal.correspondence.file_sharing import extract_text
 from portal.correspondence.inquiries import (
     answer_inquiry,
     forward_inquiry,
@@ -24,6 +25,7 @@ from portal.correspondence.views.base import STATE_LABELS, STATE_TONES, bp, send
 from portal.members.registry.service import roll_members
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 
 
@@ -33,6 +35,8 @@ def inquire(campaign_id: str) -> ResponseReturnValue:
     db.read(require_inquirer, current_actor(), campaign_id)
     form = _build_staff_inquiry_form(campaign_id) if current_actor().is_staff else forms.InquiryForm()
     if form.validate_on_submit():
+        exhibits = [*filter(None, map(store_upload, form.exhibits.data or ()))]
+        files, searched = current_installation().files, exhibits if current_actor().is_staff else ()
         with form.catch_errors(ValidationError, inline=False):
             created = db.run(
                 raise_inquiry,
@@ -41,7 +45,8 @@ def inquire(campaign_id: str) -> ResponseReturnValue:
                 text=form.text.data or "",
                 url=form.url.data,
                 member_id=form.data.get("member"),
-                exhibits=[*filter(None, map(store_upload, form.exhibits.data or ()))],
+                exhibits=exhibits,
+                file_texts={one.digest: extract_text(files.get(one.digest)) for one in searched},
             )
             return flash_and_redirect(
                 msg("Enquiry recorded.") if created.by_staff else msg("Enquiry sent to the association."),
