@@ -236,7 +236,7 @@ def test_case_moves_between_talks_and_litigation_and_keeps_every_move(case):
             stage=Stage(stage),
             reason=stage,
         )
-    reasons = [event.details[0] for event in case.read().events if event.kind == "stage"]
+    reasons = [event.staff_note for event in case.read().events if event.kind == "stage"]
     assert [reason for reason in reasons if reason in stages] == stages
 
 

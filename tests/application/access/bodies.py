@@ -361,7 +361,7 @@ BODIES: Mapping[str, BodySource] = {
         "circle": _read(mandates.get_negotiation_clearance, campaign_id=world.things["own"]["campaign_id"]).circle,
         "decision": "cleared", "reason": "Their share is small.", "outside_counsel": "Quay Law",
     },
-    "correspondence.publication": {"until": _SOON},
+    "correspondence.publication": {"press_en": "News", "press_ja": "News"},
     "correspondence.share_file": {"do": "share", "digest": digest_bytes(b"answer")},
     "correspondence.sight": {"sight": "summaries"},
     "correspondence.supplements": {"kind": "correction", "text_en": "Read 2 for 3."},
