@@ -91,7 +91,8 @@ def _handle_operation(operation: Operation, path_args: dict[str, str]) -> Respon
     if operation.prepare:
         if key and (stored := db.fetch(idempotency.find_response, key)) is not None:
             return _build_json_response(operation, stored, is_replay=True)
-        use_case = partial(use_case, prepared=operation.run_prepare(act, use_case.keywords))
+        arguments = use_case.keywords | {"house": current_installation()}
+        use_case = partial(use_case, prepared=operation.run_prepare(act, arguments))
     if caller and operation.writes:
         return _run_write(operation, caller, key, use_case)
     result = db.read(use_case, act)

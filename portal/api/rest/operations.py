@@ -76,7 +76,7 @@ class Operation:
         return signature(self.function).parameters["body"].default is Parameter.empty
 
     def run_prepare(self, act: Actor, arguments: Mapping[str, Any]) -> object:
-        """Call ``prepare`` with those of the function's *arguments* that it takes."""
+        """Call ``prepare`` with those of the *arguments* that it takes."""
         assert self.prepare is not None
         names = list(signature(self.prepare).parameters)[2:]
         return self.prepare(act, arguments["body"], **{name: arguments[name] for name in names})

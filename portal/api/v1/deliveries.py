@@ -35,7 +35,6 @@ from portal.correspondence.models import DeliveryChannel, DeliveryState, Inquiry
 from portal.letters.installation import Installation
 from portal.letters.record.schema import EditionKind
 from portal.members.setup.settings import get_time_zone
-from portal.web.installation import current_installation
 
 api = OperationGroup("deliveries", msg("Deliveries"))
 READ, WRITE, SEND = Scope.deliveries_read, Scope.deliveries_write, Scope.deliveries_send
@@ -414,11 +413,9 @@ def record_response(
     )
 
 
-def _read_stored_file(act: Actor, body: FileSharing, response_id: Id) -> str:
+def _read_stored_file(act: Actor, body: FileSharing, response_id: Id, house: Installation) -> str:
     file = db.read(correspondence.get_response, act, response_id=response_id).file
-    if not (file and body.is_file_shared):
-        return ""
-    return file_sharing.extract_text(current_installation().files.get(file.digest))
+    return file_sharing.extract_text(house.files.get(file.digest)) if file and body.is_file_shared else ""
 
 
 @api.route(
