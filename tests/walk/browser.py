@@ -250,6 +250,10 @@ class Browser:
     def follow(self, link: Offer) -> Page:
         return self._load(link.url)
 
+    def download(self, link: Offer) -> bytes:
+        """Return the response's body, whatever its type or status."""
+        return self._client.get(link.url, buffered=True, follow_redirects=True).data
+
     def submit(self, button: Offer, values: Values, files: Mapping[str, Upload]) -> Page:
         """Press *button*. Fields that are not in *values* or *files* keep their defaults."""
         fields = [

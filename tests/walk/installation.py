@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from email import message_from_bytes, policy
+from email.message import EmailMessage
 from pathlib import Path
 from types import SimpleNamespace
 from unittest import mock
@@ -38,6 +39,7 @@ class Mail:
     subject: str
     text: str
     at: datetime
+    message: EmailMessage
 
     @property
     def links(self) -> list[Offer]:
@@ -95,7 +97,8 @@ class Installation:
 def _read_mail(path: Path) -> Mail:
     message = message_from_bytes(path.read_bytes(), policy=policy.default)
     text = message.get_body(("plain",)).get_content()
-    return Mail(message["To"].addresses[0].addr_spec, str(message["Subject"]), text, datetime.now(UTC))
+    to = message["To"].addresses[0].addr_spec
+    return Mail(to, str(message["Subject"]), text, datetime.now(UTC), message)
 
 
 @contextmanager
