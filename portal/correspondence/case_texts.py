@@ -56,11 +56,14 @@ def _iter_entries(session: Session, campaign_id: str) -> Iterator[CaseText]:
     issue_ids = list_sealed_ids(session, campaign_id)
     responses = sa.select(Response).where(Response.issue_id.in_(issue_ids), Response.void_reason.is_(None))
     for reply in session.scalars(responses.order_by(Response.id)):
-        content = "\n".join(list_strings([reply.from_text, reply.summary, reply.file_name]))
+        file_name = reply.file_name if reply.is_file_shared else None
+        content = "\n".join(list_strings([reply.from_text, reply.summary, file_name]))
         yield CaseText(msg("Response"), reply.id, content, edit_issue_id=reply.issue_id)
     deliveries = sa.select(Delivery).where(Delivery.issue_id.in_(issue_ids), Delivery.void_reason.is_(None))
     for sent in session.scalars(deliveries.where(Delivery.is_copy.is_not(True)).order_by(Delivery.id)):
-        content = "\n".join(list_strings([sent.to_text, sent.tracking, sent.slip_name, sent.proof_name]))
+        slip_name = sent.slip_name if sent.is_slip_shared else None
+        proof_name = sent.proof_name if sent.is_proof_shared else None
+        content = "\n".join(list_strings([sent.to_text, sent.tracking, slip_name, proof_name]))
         yield CaseText(msg("Delivery"), sent.id, content)
     for row in session.scalars(sa.select(Inquiry).filter_by(campaign_id=campaign_id).order_by(Inquiry.id)):
         yield CaseText(msg("Answer"), row.id, row.answer or "", row.member_id)

@@ -351,7 +351,7 @@ def _dispatch(
     row.tracking = validators.validate_optional_text("tracking", tracking, 200) or row.tracking
     if slip is not None:
         row.slip_digest, row.slip_name = slip.digest, slip.name
-    hide_secret_entry(session, act, row, tracking, row.slip_name)
+    hide_secret_entry(session, act, row, tracking)
     log_delivery(session, act, row, "dispatched")
     return build_delivery_view(act, row)
 
@@ -367,8 +367,8 @@ def confirm_delivery(
     row.state = transition(DELIVERY_TRANSITIONS, row.state, DeliveryState.confirmed, msg("This delivery"))
     row.confirmed_at = _validate_outcome_time(row, at, act.at)
     if proof is not None:
-        row.proof_digest, row.proof_name = proof.digest, proof.name
-    hide_secret_entry(session, act, row, row.proof_name)
+        # Files are shared by digest, so a second name for the same file would never be searched.
+        row.proof_digest, row.proof_name = proof.digest, row.file_names.get(proof.digest, proof.name)
     log_delivery(session, act, row, "confirmed")
     return build_delivery_view(act, row)
 
@@ -462,7 +462,7 @@ def record_response(
     session.flush()
     payload = {"issue": issue.id, "assessed": row.assessed, "file": row.file_digest}
     log.append(session, act, "correspondence:response:recorded", row.id, payload)
-    is_hidden = hide_secret_entry(session, act, row, row.from_text, row.summary, row.file_name)
+    is_hidden = hide_secret_entry(session, act, row, row.from_text, row.summary)
     if not (is_hidden and act.is_interactive):  # Otherwise, it is announced when staff share it.
         emails.announce_replies(session, act, issue.campaign_id, row.id)
     return build_response_view(act, row)

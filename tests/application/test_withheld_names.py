@@ -137,7 +137,6 @@ ISSUED = (
     Probe("correspondence.send", "subject note copy_note", EMAIL),
     Probe("correspondence.prepare", "to_text tracking", POSTED),
     Probe("correspondence.dispatch", "tracking", {"at": "{now_field}"}),
-    Probe("correspondence.confirm", {"proof": (b"receipt", "{text}.txt")}, {"at": "{now_field}"}),
     Probe("correspondence.respond", "from_text summary", {**REPLY, "received_at": "{now_field}"}),
     Probe("correspondence.publication", "press_en", {"save": "y", "with_press": "y"}),
     Probe("correspondence.supplements", "text_en text_ja", {"text_en": "Note.", "text_ja": "注記。"}),
@@ -152,7 +151,6 @@ ISSUED = (
         {**REPLY, "received_at": "{now}", "assessed": "{assessed}", "is_file_shared": True},
     ),
     Probe("v1.dispatch_delivery", "tracking", {"at": "{now}"}),
-    Probe("v1.confirm_delivery", {"proof": {"name": "{text}.txt", "content": "Y2xpcA=="}}, {"at": "{now}"}),
     Probe(
         "v1.record_response", "from_text summary", {**REPLY, "received_at": "{now}", "assessed": "{assessed}"}
     ),
@@ -370,14 +368,12 @@ def test_withheld_name_is_stopped_after_issuing(stage):
     )
     values |= {"entry_id": reply.id, "response_id": reply.id, "file_digest": file.digest}
 
-    def prepare_delivery(probe):
+    def prepare_delivery(_probe):
         """Give each probe a delivery of its own, because one hidden text hides the whole entry."""
         sent = db.run(
             correspondence.prepare_delivery, staff, **issue, channel=DeliveryChannel.post, to_text="Counsel"
         )
         values["delivery_id"] = sent.id
-        if "confirm" in probe.endpoint:
-            db.run(correspondence.dispatch_delivery, staff, delivery_id=sent.id, at=staff.at, tracking="1")
 
     stage.check(ISSUED, prepare_delivery)
 

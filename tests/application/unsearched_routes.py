@@ -34,6 +34,9 @@ _BY_REASON = {
         signoffs.record_withdrawal signoffs.sign
     """,
     "It publishes the saved press statement, without any line that staff have not kept.": "letters.publish",
+    "Its file and the file's name are staff-only, and are searched when the file is shared.": """
+        correspondence.confirm v1.confirm_delivery
+    """,
     "It stores a text that is searched when the list is returned.": "works.remark",
     "It shares or uses a stored text, with the search of the form that took it.": """
         correspondence.keep_omitted correspondence.texts works.list_columns

@@ -9,10 +9,11 @@ from reportlab.pdfgen.canvas import Canvas
 
 from portal import db
 from portal.core.digest import digest_bytes
-from portal.core.errors import Conflict, Forbidden, NotFound
+from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.correspondence import entries, file_sharing, service
 from portal.correspondence.dto import Attachment, ManualDelivery
 from portal.correspondence.models import DeliveryChannel
+from portal.correspondence.text_review import list_texts_to_check
 from tests.api.scenario import create_api_client
 from tests.application.small_app import client_of
 from tests.correspondence.conftest import AT as SCENARIO_AT
@@ -32,10 +33,10 @@ class Replies:
         self.staff, self.member = client_of(app, issued.scenario.staff), client_of(app, issued.member(0))
         self.case = f"/campaigns/{issued.scenario.campaign_id}/correspondence"
 
-    def record(self, data=None, *, query="", **fields):
+    def record(self, data=None, *, name="reply.txt", query="", **fields):
         page = self.staff.get(f"/issues/{self.issued.letter.id}/responses/new{query}")
         fields |= {f"demand_{one.number}": "refused" for one in self.issued.run(service.list_issue_demands)}
-        fields |= {"file": (io.BytesIO(data), "reply.txt")} if data else {}
+        fields |= {"file": (io.BytesIO(data), name)} if data else {}
         at = f"{AT + timedelta(days=1):%Y-%m-%dT%H:%M}"
         return press(
             self.staff, page, "Record response", received_at=at, from_text="X", summary="No.", **fields
@@ -83,6 +84,34 @@ def test_file_with_a_withheld_name_is_shared_only_if_staff_keep_it(replies):
     assert replies.download() == [None]
     press(replies.staff, question, "Keep and continue")
     assert replies.download() == [SECRET]
+
+
+def test_file_name_is_searched_only_when_the_file_is_shared(replies):
+    issued, staff = replies.issued, replies.issued.scenario.staff
+    replies.record(b"harmless", name="Company 1, Inc. reply.txt")
+    slip, proof = (Attachment(f"Company 1, Inc. {file.name}", file.digest) for file in (SLIP, PROOF))
+    sent = ManualDelivery(DeliveryChannel.post, "Head office", staff.at, slip=slip)
+    key = issued.run(service.record_delivery, sent=sent).id
+    db.run(service.confirm_delivery, staff, delivery_id=key, at=staff.at, proof=proof)
+    assert db.read(list_texts_to_check, staff, campaign_id=issued.scenario.campaign_id) == []
+    page = replies.member.get(replies.case).text
+    assert [text in page for text in ("No.", "Head office", "Company 1")] == [True, True, False]
+    for entry_id, file in (
+        (key, slip),
+        (key, proof),
+        (*replies.list_ids(), Attachment("", digest_bytes(b"harmless"))),
+    ):
+        with pytest.raises(ValidationError):
+            share_file(staff, entry_id, file)
+
+
+def test_shared_file_gets_no_second_name(scenario):
+    sent = ManualDelivery(DeliveryChannel.post, "X", SCENARIO_AT, slip=SLIP)
+    key = db.run(service.record_delivery, scenario.staff, issue_id=scenario.issue_id, sent=sent).id
+    share_file(scenario.staff, key, SLIP)
+    renamed = Attachment("Never searched.pdf", SLIP.digest)
+    db.run(service.confirm_delivery, scenario.staff, delivery_id=key, at=SCENARIO_AT, proof=renamed)
+    assert db.read(service.get_delivery, scenario.one, delivery_id=key).proof == SLIP
 
 
 @pytest.mark.variation
