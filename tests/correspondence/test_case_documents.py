@@ -325,7 +325,8 @@ def test_name_removed_since_a_demand_cited_it_is_omitted_unless_staff_keep_it(ap
 
 @pytest.mark.parametrize("kind", ["salutation", "paragraph"])
 def test_pasted_letter_without_demands_is_followed_up_without_assumptions(issued, kind):
-    kinds = {"Without prejudice": "legend", "Dear Minister,": kind, "Old.": "paragraph", "Yours,": "closing"}
+    legends = dict.fromkeys(["Embargoed until 20 January", "Without prejudice\nHold for release"], "legend")
+    kinds = legends | {"Dear Minister,": kind, "Old.": "paragraph", "Yours,": "closing"}
     sections = build_sections(Block("", BlockKind(kind), text) for text, kind in kinds.items())
     text = Document(("en",), "en", {"en": "Fees"}, {"en": sections})
     letter = {**issued.letter.editions[0].projection, **text.as_json(), "delivery": {}}

@@ -18,6 +18,7 @@ from portal.document.inline import escape_inline, to_plain_text
 from portal.document.numbering import JAPANESE_FORMULAS
 from portal.drafting.composition.formulas import remove_demand_summary
 from portal.drafting.imports.head_order import find_salutation
+from portal.letters.publishing import is_embargo_legend
 
 
 def build_follow_up_letter(
@@ -73,12 +74,15 @@ def _iter_reused_opening(case: EscalationCase, original: Document, language: str
     """Yield the legends and salutation, and the paragraph in which a template letter defines its terms.
 
     Its summary of the demands is dropped, because some may have been met. So is an earlier follow-up's
-    introduction. In any other letter, the untitled opening may be the whole text.
+    introduction, and an embargo. In any other letter, the untitled opening may be the whole text.
     """
     references = [entry.issue.reference for entry in case.chronology.view.issues] if case.chronology else []
     opening = original.sections[language][0]
     for block in opening.blocks:
-        if block.kind in {BlockKind.legend, BlockKind.reference, BlockKind.salutation}:
+        if block.kind is BlockKind.legend:
+            if lines := [line for line in block.text.splitlines() if not is_embargo_legend(line)]:
+                yield replace(block, text="\n".join(lines))
+        elif block.kind in {BlockKind.reference, BlockKind.salutation}:
             yield block
         elif (
             case.from_template
