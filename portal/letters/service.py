@@ -19,7 +19,7 @@ from portal.campaigns import sharing
 from portal.campaigns.secrets import PUBLIC_PAGES
 from portal.core.actor import Actor, require_permission, require_private_access, step_up_binding
 from portal.core.errors import Conflict, NotFound, ValidationError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.letter.statements import is_statement
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
@@ -107,32 +107,35 @@ def get_embargo_end(session: Session, issue_id: str) -> datetime | None:
 
 
 def require_predecessors_published(session: Session, row: Issue) -> None:
-    """Raise `Conflict` if publishing a supplement would disclose an unpublished letter.
+    """Raise `Conflict` with the result of `find_publication_blocker`, if any. Internal to this package."""
+    if blocker := find_publication_blocker(session, row.id):
+        raise Conflict(blocker)
 
-    A supplement repeats the text of its letter and counts the members of earlier supplements. Internal to
-    this package.
+
+def find_publication_blocker(session: Session, issue_id: str) -> LazyMessage | None:
+    """Return a message if publishing a supplement would disclose an unpublished letter.
+
+    A supplement repeats the text of its letter and counts the members of earlier supplements. The caller
+    checks access.
     """
-    reference = build_issue_view(session, row).supplements
+    reference = build_issue_view(session, queries.get_issue_row(session, issue_id)).supplements
     if reference is None:
-        return
+        return None
     original = queries.get_issue_by_reference(session, reference)
     if original.published_at is None:
-        raise Conflict(
-            msg(
-                "Publish %(reference)s first, because this supplement contains the text of that letter.",
-                reference=reference,
-            )
+        return msg(
+            "Publish %(reference)s first, because this supplement contains the text of that letter.",
+            reference=reference,
         )
     for earlier in takewhile(
-        lambda earlier: earlier.id != row.id, queries.list_sealed_supplements(session, original)
+        lambda earlier: earlier.id != issue_id, queries.list_sealed_supplements(session, original)
     ):
         if earlier.state is IssueState.sealed:
-            raise Conflict(
-                msg(
-                    "Publish %(reference)s first, as its members count towards this supplement’s total.",
-                    reference=earlier.reference,
-                )
+            return msg(
+                "Publish %(reference)s first, as its members count towards this supplement’s total.",
+                reference=earlier.reference,
             )
+    return None
 
 
 def require_in_force(view: IssueView) -> None:

@@ -101,3 +101,13 @@ def test_typed_time_never_publishes_now_and_can_be_changed(app_and_letter):
     assert read_form(status)["until"] == "2099-01-20T09:00"
     press(staff, status, "Change publication time", until="2099-01-21T09:00")
     assert get_outcome(issued) == ("sealed", datetime(2099, 1, 21, 0, tzinfo=UTC))
+
+
+def test_supplement_offers_publish_only_after_its_letter(app_and_letter):
+    app, issued = app_and_letter
+    supplement, staff = issued.issue_supplement(3), client_of(app, issued.scenario.staff)
+    later = {"when": "later", "until": "2099-01-20T09:00"}
+    press(staff, staff.get(f"/rounds/{issued.letter.round_id}"), "Publish letter", **later)
+    status, action = staff.get(f"/rounds/{supplement.round_id}").text, f"/issues/{supplement.id}/publish"
+    assert f"Publish {issued.letter.reference} first" in status
+    assert action not in status + staff.get(f"/issues/{supplement.id}").text

@@ -47,6 +47,7 @@ class IssuedPanel:
     copy: CurrentCopy | None = None
     publication: PublicationPreview | None = None
     """None unless the user can publish the letter, or change its time."""
+    publication_blocker: LazyMessage | None = None
 
 
 @bp.app_template_global()  # For letters/show.html, whose view cannot import this package.
@@ -59,15 +60,15 @@ def load_issued_panel(issue_id: str) -> IssuedPanel:
     if not issue.editions:
         return IssuedPanel(letter)
     embargo = db.fetch(letters.get_embargo_end, issue_id)
-    is_publishable = issue.is_in_force and issue.state == "sealed"
+    is_publishable = issue.is_in_force and issue.state == "sealed" and act.may(Permission.letter_publish)
+    blocker = db.fetch(letters.find_publication_blocker, issue_id) if is_publishable else None
     return IssuedPanel(
         letter,
         embargo=embargo,
         addenda=db.read(letters.get_addenda, act, issue_id=issue_id, name="addressee", internal=True),
         copy=db.read(find_copy, act, issue_id=issue_id),
-        publication=_preview_publication(letter, embargo)
-        if is_publishable and act.may(Permission.letter_publish)
-        else None,
+        publication=_preview_publication(letter, embargo) if is_publishable and not blocker else None,
+        publication_blocker=blocker,
     )
 
 
