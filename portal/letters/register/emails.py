@@ -60,13 +60,17 @@ def notify_status_change(
     """Queue one email per recipient, announcing the letter's publication or, if it has ended, withdrawal.
 
     *supplement_round_ids*, oldest first, adds the recipients of the letter's supplements. Someone who was
-    asked more than once for the same company gets the link to the latest round.
+    asked more than once for the same company gets the link to the latest round. A company that withdrew is
+    not told of the publication.
     """
     template = "letters/published" if issue.ended_at is None else "letters/withdrawn"
+    round_ids = (issue.round_id, *supplement_round_ids)
+    withdrawn_ids = {round_id: _list_withdrawn_ids(session, round_id) for round_id in round_ids}
     recipients = {
         (member_id, address_key(recipient.email)): (recipient, round_id)
-        for round_id in (issue.round_id, *supplement_round_ids)
+        for round_id in round_ids
         for member_id, recipient in iter_recipients(session, round_id)
+        if issue.ended_at or member_id not in withdrawn_ids[round_id]
     }
     emails = (
         CompanyEmail(
@@ -84,6 +88,11 @@ def notify_status_change(
         for (member_id, _), (recipient, round_id) in recipients.items()
     )
     email_company(session, act, template, emails)
+
+
+def _list_withdrawn_ids(session: Session, round_id: str) -> set[str]:
+    latest = {signoff.member_id: signoff for signoff in tally.list_signoff_history(session, round_id)}
+    return {member_id for member_id, signoff in latest.items() if signoff.decision == "withdraw"}
 
 
 def notify_name_withheld(

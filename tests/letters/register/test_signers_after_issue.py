@@ -300,3 +300,14 @@ def test_expired_download_link_offers_a_new_link_to_the_current_signer_only(app,
     send_request(issued.scenario, "successor@company.example")
     assert form.action not in client.get(path).text
     assert client.post(form.action, data=dict(form.form_values())).status_code == 404
+
+
+def test_company_that_withdrew_is_not_told_of_the_publication(issued):
+    issued.scenario.withdraw(0)
+    issued.run(letters.publish_issue, confirmed=True)
+    issued.run(letters.withdraw_issue, reason=REASON)
+    told = {
+        kind: {context["member"].get("en") for _, context in list_mail(f"letters/{kind}")}
+        for kind in ("published", "withdrawn")
+    }
+    assert told["withdrawn"] - told["published"] == {"Company 0, Inc."}
