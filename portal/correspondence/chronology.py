@@ -168,6 +168,7 @@ def iter_letter_events(letter: IssueCorrespondence) -> Iterator[CaseEvent]:
         outcomes = (
             msg("Demand %(n)s: %(text)s", n=number, text=ASSESSMENT_LABELS[outcome])
             for number, outcome in sorted(response.assessed.items())
+            if outcome is not Assessment.unanswered  # An earlier response may have answered it.
         )
         yield event(
             response.received_at,

@@ -271,3 +271,10 @@ def test_demands_that_share_a_deadline_share_its_event(case):
     assert [event.message.render("en") for event in case.read().events if event.kind == "deadline"][1:] == [
         "ABC-2026-0003: deadline for demands 1, 2"
     ]
+
+
+def test_response_lists_only_the_demands_that_it_answers(case):
+    case.reply(case.first, "refused", "partly", at=AT)
+    case.reply(case.first, "unanswered", "met")
+    outcomes = case.read(case.member).latest_response.details[2:]
+    assert [outcome.render("en") for outcome in outcomes] == ["Demand 2: Met"]
