@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from portal.core.actor import Actor
@@ -17,6 +17,7 @@ from portal.correspondence.models import (
     MemberAccess,
     Response,
 )
+from portal.identity.people.email_addresses import address_key
 from portal.letters.dto import IssueView
 
 
@@ -47,6 +48,7 @@ class DeliveryView:
     ``slip`` is the proof of dispatch, and ``proof`` is the proof of arrival. ``subject`` and ``cover_note``
     are those of an email that the portal sent, and None for members. Nor do they get its ``exhibit_files``.
     ``is_further`` marks an email in which staff wrote again about a letter that had been sent.
+    ``is_enclosed`` marks a supplement that went in its letter's email. See `mark_enclosed`.
     """
 
     id: str
@@ -73,15 +75,61 @@ class DeliveryView:
     is_further: bool = False
     is_slip_shared: bool = False
     is_proof_shared: bool = False
+    is_enclosed: bool = False
+
+
+def mark_enclosed(deliveries: Sequence[DeliveryView], issues: Sequence[IssueView]) -> list[DeliveryView]:
+    """Return a case's deliveries with ``is_enclosed`` set. The letter's delivery represents such an email."""
+    letter_ids = {issue.id for issue in issues if not issue.supplements}
+    emails = {
+        (one.prepared_at, one.to_text, one.subject)
+        for one in deliveries
+        if one.subject and one.issue_id in letter_ids
+    }
+    return [
+        replace(one, is_enclosed=True)
+        if one.issue_id not in letter_ids and (one.prepared_at, one.to_text, one.subject) in emails
+        else one
+        for one in deliveries
+    ]
+
+
+def is_correction(later: DeliveryView, failed: DeliveryView, deliveries: Sequence[DeliveryView]) -> bool:
+    """Return whether *later* takes the place of the delivery that *failed*, given the other *deliveries*.
+
+    It does if it goes to the same address, goes another way, or repeats the email to a new address.
+    The edition may differ only if the email reached nobody.
+    """
+    if not failed.failed_at or later.issue_id != failed.issue_id:
+        return False
+    if later.prepared_at <= max(failed.prepared_at, failed.failed_at):
+        return False
+    if not later.subject or address_key(later.to_text) == address_key(failed.to_text):
+        return True
+    tried = [
+        one
+        for one in deliveries
+        if (one.issue_id, one.is_copy) == (failed.issue_id, failed.is_copy)
+        and one.prepared_at < later.prepared_at
+        and (one.prepared_at >= failed.prepared_at or not failed.is_further)
+    ]
+    known = [one for one in tried if not one.failed_at or one.prepared_at == failed.prepared_at]
+    return (
+        later.is_copy == failed.is_copy
+        and (failed.is_further or not later.is_further)
+        and (later.is_public_edition == failed.is_public_edition or all(one.failed_at for one in tried))
+        and address_key(later.to_text) not in {address_key(one.to_text) for one in known}
+    )
 
 
 def list_failures(deliveries: Sequence[DeliveryView]) -> tuple[DeliveryView, ...]:
-    """Return the failed deliveries that no new attempt has followed."""
+    """Return the failed deliveries that have not been corrected. To give up on one, staff void it."""
     return tuple(
         failed
         for failed in deliveries
         if failed.failed_at
-        and not any(later.prepared_at > max(failed.prepared_at, failed.failed_at) for later in deliveries)
+        and not failed.is_enclosed
+        and not any(is_correction(later, failed, deliveries) for later in deliveries)
     )
 
 
@@ -157,7 +205,7 @@ class IssueCorrespondence:
 
     @property
     def failures(self) -> tuple[DeliveryView, ...]:
-        """The failed deliveries that no new attempt has followed."""
+        """The failed deliveries that have not been corrected."""
         return list_failures(self.deliveries)
 
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from itertools import groupby
+from itertools import groupby, product
 
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
 from portal.campaigns.recipients import is_same_organization
-from portal.correspondence.dto import DeliveryView, list_failures
+from portal.correspondence.dto import DeliveryView, is_correction, list_failures
 from portal.identity.people.email_addresses import address_key
 from portal.letters import service as letters
 from portal.letters.dto import IssueView
@@ -53,30 +53,16 @@ def load_earlier_addresses(
 
 
 def _find_first_delivery(deliveries: Sequence[DeliveryView]) -> list[DeliveryView]:
-    """Return a delivery for each address of the first dispatch that did not fail, with its corrections.
-
-    A correction is the next attempt after a failure, if it repeats that email's letter and edition.
-    """
+    """Return a delivery for each address of the first dispatch that did not fail, with its corrections."""
     first: dict[str, DeliveryView] = {}
     earlier: list[DeliveryView] = []
     for _key, group in groupby(deliveries, lambda one: (one.prepared_at, one.subject, one.is_public_edition)):
         attempt = list(group)
-        corrected = [
-            address_key(failed.to_text)
-            for failed in list_failures(earlier)
-            if address_key(failed.to_text) in first and any(_repeats(one, failed) for one in attempt)
-        ]
-        if corrected or all(one.failed_at for one in first.values()):
-            added = {address_key(one.to_text): one for one in attempt}
-            first = {key: one for key, one in first.items() if key in added or key not in corrected}
-            first |= {key: one for key, one in added.items() if key not in first or first[key].failed_at}
+        failures = [failed for failed in list_failures(earlier) if address_key(failed.to_text) in first]
+        if all(one.failed_at for one in first.values()):
+            first |= {address_key(one.to_text): one for one in attempt}
+        for failed, one in product(failures, attempt):
+            if is_correction(one, failed, earlier):
+                first[address_key(one.to_text)] = one
         earlier += attempt
     return [one for one in first.values() if not one.failed_at]
-
-
-def _repeats(email: DeliveryView, failed: DeliveryView) -> bool:
-    return (
-        bool(email.subject and failed.failed_at and failed.failed_at <= email.prepared_at)
-        and (email.issue_id, email.is_public_edition) == (failed.issue_id, failed.is_public_edition)
-        and (failed.is_further or not email.is_further)
-    )

@@ -24,7 +24,7 @@ from portal.correspondence.edition_files import (
     split_later_files,
 )
 from portal.letters import service as letters
-from portal.letters.current_copy import CurrentCopy, find_copy_for
+from portal.letters.current_copy import CurrentCopy, find_copy_to_email
 from portal.letters.dto import EditionView, IssueView
 from portal.letters.file_names import build_file_name
 from portal.letters.preflight.publication import list_narrowed_exhibits
@@ -119,7 +119,7 @@ def build_edition_email(
     ]
     view, withheld_since = _get_edition(issue, edition), _describe_withheld_since(session, issues)
     takes_copy = is_copy and withheld_since and "pdf" not in view.projection
-    copy = find_copy_for(session, act, issue_id=issue.id, member_ids=None) if takes_copy else None
+    copy = find_copy_to_email(session, act, issue_id=issue.id) if takes_copy else None
     enclosures = () if copy else tuple(_build_enclosure(one, edition) for one in issues)
     later, withheld, unenclosed = (
         split_later_files(session, issue, view) if occasion.is_sent and not is_copy else ([], [], [])

@@ -18,7 +18,13 @@ from portal.core.i18n.messages import (
 )
 from portal.core.permissions import Permission
 from portal.correspondence.cover_note import Occasion, get_language, get_own_sections
-from portal.correspondence.dto import DeliveryView, build_delivery_view, list_failures, list_unknown_outcomes
+from portal.correspondence.dto import (
+    DeliveryView,
+    build_delivery_view,
+    list_failures,
+    list_unknown_outcomes,
+    mark_enclosed,
+)
 from portal.correspondence.earlier_addresses import EarlierAddresses, load_earlier_addresses
 from portal.correspondence.edition_email import EditionEmail, build_edition_email
 from portal.correspondence.models import Delivery, DeliveryState, Response
@@ -106,6 +112,7 @@ def build_draft(
 
     The default *edition* is the one that the proposed addresses last got. A statement is public.
     With *again*, a letter that has been sent gets the subject and note of a further email.
+    So does the repeat of a further email that failed.
     """
     require_permission(act, Permission.delivery_record)
     issue = get_correspondence_issue(session, act, issue_id=issue_id, for_delivery=True)
@@ -113,14 +120,16 @@ def build_draft(
     record = issue.editions[0].projection
     language, settings = get_language(record), house.current().settings
     has_mail_server = settings.mail != "inbox"
-    in_case = [one.id for one in letters.list_campaign_issues(session, issue.campaign_id)]
-    query = sa.select(Delivery).where(Delivery.issue_id.in_(in_case), Delivery.void_reason.is_(None))
-    deliveries = [build_delivery_view(act, row) for row in session.scalars(query.order_by(Delivery.id))]
+    in_case = letters.list_campaign_issues(session, issue.campaign_id)
+    query = sa.select(Delivery).where(Delivery.issue_id.in_([one.id for one in in_case]))
+    views = [build_delivery_view(act, row) for row in session.scalars(query.order_by(Delivery.id))]
+    deliveries = [one for one in mark_enclosed(views, in_case) if not one.void_reason]
     attempts = [one for one in deliveries if _was_attempted(one, has_mail_server=has_mail_server)]
     sent_ids = frozenset(
         one.issue_id for one in attempts if not (one.is_copy or one.failed_at or one.is_outcome_unknown)
     )
     earlier = tuple(one for one in deliveries if one.issue_id == issue_id)
+    again = again or any(one.is_further for one in _list_unsent(earlier, is_further=False))
     occasion = Occasion(issue_id in sent_ids, again and issue_id in sent_ids, _has_reply(session, issue_id))
     subject = msg(
         "%(subject)s (%(reference)s)",
@@ -166,9 +175,14 @@ def _has_reply(session: Session, issue_id: str) -> bool:
 
 
 def _list_unsent(earlier: Sequence[DeliveryView], *, is_further: bool) -> list[DeliveryView]:
-    """Return the emails to repeat, because they failed or may have."""
-    unsent = (*list_failures(earlier), *list_unknown_outcomes(earlier))
-    return [one for one in unsent if one.subject and (one.is_further or not is_further)]
+    """Return the deliveries to repeat: those of the latest email that failed, or may have."""
+    unsent = [
+        one
+        for one in (*list_failures(earlier), *list_unknown_outcomes(earlier))
+        if one.subject and not one.is_enclosed and (one.is_further or not is_further)
+    ]
+    latest = max((one.prepared_at for one in unsent), default=None)
+    return [one for one in unsent if one.prepared_at == latest]
 
 
 def _propose_to(addresses: EarlierAddresses, unsent: Sequence[DeliveryView]) -> tuple[list[str], EditionKind]:
@@ -197,7 +211,7 @@ def propose_email(draft: EmailDraft) -> dict[str, Any]:
     to the first delivery's addresses, with only those of the letter's enclosures that they were not emailed.
     """
     unsent = _list_unsent(draft.earlier, is_further=draft.is_further)
-    again = draft.is_further or any(one.is_further for one in unsent)
+    again = draft.is_further
     cc = [one.to_text for one in unsent if one.is_copy]
     # The recipient edition's note may name companies that the public edition omits.
     notes = {(one.is_copy, one.is_public_edition): one.cover_note for one in unsent}

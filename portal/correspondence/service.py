@@ -34,6 +34,7 @@ from portal.correspondence.dto import (
     ResponseView,
     build_delivery_view,
     build_response_view,
+    mark_enclosed,
 )
 from portal.correspondence.inquiries import list_campaign_inquiries
 from portal.correspondence.models import (
@@ -130,7 +131,7 @@ def _load_letters(
     )
     sent.sort(key=lambda row: (row.prepared_at, row.id))
     received.sort(key=lambda row: (row.received_at, row.id))
-    deliveries = [_to_delivery_view(session, act, row) for row in sent]
+    deliveries = mark_enclosed([_to_delivery_view(session, act, row) for row in sent], issues)
     responses = [_to_response_view(session, act, row) for row in received]
     demands = _track_demands(session, issues, [row for row in responses if not row.void_reason], today)
     if access is MemberAccess.standing:

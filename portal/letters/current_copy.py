@@ -98,7 +98,19 @@ def find_copy_for(
     if not (row.published_at or (is_insider and row.sealed_at)):
         return None
     supplements = queries.list_sealed_supplements(session, row) if is_insider else ()
-    addenda = queries.build_addenda(session, row, "public", unpublished_ids={one.id for one in supplements})
+    return _build_copy(session, act, row, {one.id for one in supplements})
+
+
+def find_copy_to_email(session: Session, act: Actor, *, issue_id: str) -> CurrentCopy | None:
+    """Return the copy for an outsider to whom staff send this letter or supplement, published or not.
+
+    Of the other additions, it has only the published ones.
+    """
+    return _build_copy(session, act, get_original(session, session.get_one(Issue, issue_id)), {issue_id})
+
+
+def _build_copy(session: Session, act: Actor, row: Issue, unpublished_ids: set[str]) -> CurrentCopy | None:
+    addenda = queries.build_addenda(session, row, "public", unpublished_ids=unpublished_ids)
     projection = session.get_one(Edition, (row.id, "public")).projection
     if not (kind := choose_copy_kind(projection, addenda)):
         return None

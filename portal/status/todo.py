@@ -465,7 +465,7 @@ def _list_correspondence_todos(
     for entry in overview.issues:
         if not entry.issue.is_in_force:
             continue
-        yield from _list_delivery_todos(session, entry)
+        yield from _list_delivery_todos(session, entry, overview)
         yield from _list_withdrawal_todos(session, entry.issue)
         if overdue_count := sum(
             demand.last_mention.issue.id == entry.issue.id for demand in overview.demands if demand.overdue
@@ -494,8 +494,10 @@ def _list_rejection_todos(status: CampaignStatus, overview: CorrespondenceView) 
         )
 
 
-def _list_delivery_todos(session: Session, entry: IssueCorrespondence) -> Iterable[TodoItem]:
-    """Yield a task for a failed delivery that was not retried, or for an unsent letter or statement."""
+def _list_delivery_todos(
+    session: Session, entry: IssueCorrespondence, overview: CorrespondenceView
+) -> Iterable[TodoItem]:
+    """Yield a task for a failed delivery that was not corrected, or for an unsent letter or statement."""
     send_todo = _build_send_todo(entry.issue)
     if entry.unknown_outcomes:
         message = msg("Check whether %(reference)s reached its recipient.", reference=entry.issue.reference)
@@ -507,8 +509,17 @@ def _list_delivery_todos(session: Session, entry: IssueCorrespondence) -> Iterab
             address=entry.failures[-1].to_text,
         )
         yield replace(send_todo, sentence=message, urgent=True)
-    elif entry.needs_sending or _needs_publishing(session, entry.issue):
+    elif (entry.needs_sending and not _awaits_letter(entry, overview)) or _needs_publishing(
+        session, entry.issue
+    ):
         yield send_todo
+
+
+def _awaits_letter(entry: IssueCorrespondence, overview: CorrespondenceView) -> bool:
+    """Return whether a supplement failed in its letter's email, whose repeat will enclose it again."""
+    return any(one.is_enclosed and one.failed_at for one in entry.deliveries) and any(
+        letter.failures for letter in overview.issues if letter.issue.reference == entry.issue.supplements
+    )
 
 
 def _needs_publishing(session: Session, issue: IssueView) -> bool:

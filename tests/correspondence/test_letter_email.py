@@ -23,7 +23,7 @@ from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, NotFound, ValidationError
 from portal.core.ids import new_id
-from portal.correspondence import email_draft, email_outcomes, letter_email, service
+from portal.correspondence import email_draft, email_outcomes, entries, letter_email, service
 from portal.correspondence.demand_status import Assessment
 from portal.correspondence.letter_email import LetterEmail
 from portal.document.blocks import build_sections
@@ -51,7 +51,7 @@ from tests.support.scenarios.bounce_reports import make_report
 from tests.support.scenarios.mail_queue import list_message_rows
 
 TO, CC = "legal@recipient.example", "counsel@firm.example"
-PRESS = "desk@courier.example"
+PRESS, GONE = "desk@courier.example", "gone@recipient.example"
 
 
 def now():
@@ -408,6 +408,80 @@ def test_copy_that_failed_is_proposed_again(office):
     office.client.post(office.path, data=retry)
     office.work()
     assert describe(office.correspondence().deliveries) == [(TO, False, False), *[(CC, True, True)] * 2]
+
+
+def bounce(office, *to, **arguments):
+    """Send an email that the mail server refuses for `GONE`."""
+    office.relay.replies[f"RCPT TO:<{GONE}>"] = "550 5.1.1 no such user"
+    office.discard_other_mail()
+    office.send(*to, edition="addressee", **arguments)
+    office.work()
+
+
+def list_send_todos(office):
+    return lxml.html.fromstring(office.client.get("/").text).xpath(
+        "//main//a[contains(@href, '/send')]/@href"
+    )
+
+
+def test_bounce_outlasts_other_emails_until_it_is_voided(office):
+    bounce(office, TO, GONE)
+    office.send(TO, again=True)
+    office.send(PRESS, cc=[CC], edition="public")
+    office.work()
+    (failed,) = office.correspondence().failures
+    assert f"Not delivered to {GONE}" in office.read(office.status)
+    assert (list_send_todos(office), office.open_form()["to"]) == ([office.path], GONE)
+    assert f"{failed.id}/void" in office.client.get(office.status, follow_redirects=True).text
+    entry = {"campaign_id": office.letter.campaign_id, "entry_id": failed.id}
+    db.run(entries.void_entry, office.staff, reason="She has left.", **entry)
+    assert (list_send_todos(office), office.open_form(f"{office.path}?again=1")["to"]) == ([], TO)
+
+
+@pytest.mark.variation
+def test_retry_to_one_failed_address_leaves_the_other_failure(office):
+    office.relay.replies[f"RCPT TO:<{TO}>"] = "550 5.2.2 mailbox full"
+    bounce(office, TO, GONE)
+    office.send(TO)
+    assert [one.to_text for one in office.correspondence().failures] == [GONE]
+
+
+@pytest.mark.integration
+def test_bounce_of_a_letter_with_its_supplement_is_one_task(office):
+    supplement = office.issued.issue_supplement(3)
+    path = f"/issues/{supplement.id}/send"
+    subject = office.open_form(path)["subject"]
+    bounce(office, GONE)
+    assert list_send_todos(office) == [office.path]
+    assert office.open_form(path)["subject"] == subject
+    assert office.client.post(office.path, data=office.open_form() | {"to": TO}).status_code == 303
+    office.work()
+    assert (len(attachments(office.received()[0])), list_send_todos(office)) == (2, [])
+
+
+def test_correction_of_a_further_email_is_a_further_email(office):
+    office.send()
+    bounce(office, GONE, again=True)
+    (path,) = list_send_todos(office)
+    assert office.client.post(path, data=office.open_form(path) | {"to": TO}).status_code == 303
+    letter = office.correspondence()
+    assert ([one.is_further for one in letter.deliveries], letter.failures) == ([False, True, True], ())
+
+
+@pytest.mark.integration
+def test_copy_omits_an_unpublished_supplement_as_its_note_says(office):
+    office.issued.issue_supplement(3)
+    office.issued.run(supplements.withdraw_name, office.issued.member(0))
+    (link,) = lxml.html.fromstring(office.client.get(office.path).text).xpath(
+        "//a[.='Unsealed copy of the letter']/@href"
+    )
+    preview = office.client.get(link).data
+    _, copy = office.send(cc=[CC])
+    office.discard_other_mail()
+    office.work()
+    assert "are not counted here" in copy.cover_note
+    for pdf in (preview, *attachments(office.received(CC)[0]).values()):
+        assert re.findall(r"Company(\d)", "".join(read_pages(pdf))) == ["2"]
 
 
 def test_new_reader_of_the_recipient_edition_is_confirmed_and_gets_the_typed_note(office):

@@ -20,13 +20,14 @@ from portal.correspondence.edition_files import EditionFile
 from portal.correspondence.views.base import (
     bp,
 )
+from portal.letters.current_copy import render_copy
 from portal.letters.record.schema import EditionKind
 from portal.notifications import mailer
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.forms import FormRedisplay, submit_form
 from portal.web.installation import current_installation
-from portal.web.responses import flash_and_redirect
+from portal.web.responses import flash_and_redirect, make_download_response
 from portal.web.unsent_forms import load_form, store_form
 
 
@@ -35,6 +36,7 @@ def send(issue_id: str) -> ResponseReturnValue:
     """Show the email as it will arrive, and send it. A POST with ``keep`` only keeps the entries.
 
     With ``again``, the page proposes a further email about a letter that has been sent.
+    With ``copy``, download the unsealed copy that Cc would get.
     """
     act, installation = current_actor(), current_installation().current()
     edition = request.args.get("edition", type=_parse_edition)
@@ -42,6 +44,9 @@ def send(issue_id: str) -> ResponseReturnValue:
     draft = db.read(
         email_draft.build_draft, act, issue_id=issue_id, house=installation, edition=edition, again=again
     )
+    if "copy" in request.args:
+        data, name = render_copy(draft.copy.current_copy, installation.files.get)
+        return make_download_response(data, name, "application/pdf")
     # Once the letter is sent, the next email starts afresh.
     key = f"{issue_id}:{len(draft.earlier)}:{draft.is_further}"
     if request.form.get("seen", "").startswith(f"{len(draft.earlier)}:"):
