@@ -16,6 +16,8 @@ from portal.campaigns.works_setting import require_collects_works
 from portal.core.errors import NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.lib.storage.pending_uploads import PendingUploadStore
+from portal.lib.storage.store import FileStore
 from portal.members.registry.service import association_uses_japanese, load_member
 from portal.signoffs.answers.participation import get_own_stage
 from portal.signoffs.forms.answers import SignoffForm
@@ -37,9 +39,6 @@ from portal.works.forms import WorksFileForm
 from portal.works.lists.signed import require_list_unlocked
 from portal.works.submissions.reuse import compare_provided_file, has_own_list
 from portal.works.views.base import render_page
-
-_FOLDER = "staff-lists"
-"""Keeps a posted digest from naming any other temporary file."""
 
 bp.add_app_template_global(listing_limits.count_listed_works)
 
@@ -112,15 +111,16 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
     act, form = current_actor(), WorksFileForm()
     db.fetch(get_participant, campaign_id, member_id)
     db.fetch(require_collects_works, campaign_id)
+    files = PendingUploadStore(current_temp_files()).get_staff_list_store(member_id)
     digest, earlier_id, result = request.form.get("stored", ""), request.form.get("list", ""), None
     with form.catch_errors(PortalError, inline=False):
         if (titles := request.form.get("works_titles", "")).strip():
-            digest = current_temp_files().below(_FOLDER).put(_convert_titles(titles))
+            digest = files.put(_convert_titles(titles))
         if not digest and not earlier_id and form.validate_on_submit():
-            digest = current_temp_files().below(_FOLDER).put(form.file.data.read(MAX_BYTES + 1))
+            digest = files.put(form.file.data.read(MAX_BYTES + 1))
             form.file.data.close()
         if digest:
-            result = db.fetch(compare_provided_file, campaign_id, member_id, _read_file(form, digest))
+            result = db.fetch(compare_provided_file, campaign_id, member_id, _read_file(form, files, digest))
         is_ready = result and not result.left_out and not form.problems and request.form.get("do") == "submit"
         if imports.has_changed_settings(request.form, WORKS_SCHEMA):
             flash_message(imports.SETTINGS_CHANGED)
@@ -133,6 +133,8 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
                 rows=result.rows if result else (),
                 earlier_id=earlier_id,
             )
+            if result:
+                files.remove(digest)
             round_id = db.fetch(confirmation.find_round_awaiting_titles, campaign_id, member_id, act.at)
             if round_id and act.may(Permission.answer_record):
                 message = msg("List added. To put it in the letter, record the message that it came with.")
@@ -164,10 +166,10 @@ def _convert_titles(text: str) -> bytes:
     return output.getvalue().encode("utf-8-sig")
 
 
-def _read_file(form: Form, digest: str) -> spreadsheet.ReadResult:
+def _read_file(form: Form, files: FileStore, digest: str) -> spreadsheet.ReadResult:
     """Read the stored file with the posted settings or, if they are invalid, with the previous ones."""
     try:
-        data = current_temp_files().below(_FOLDER).get(digest)
+        data = files.get(digest)
     except (NotFound, ValueError) as error:
         raise ReadError(msg("The file is no longer available. Upload it again.")) from error
     choices = imports.read_import_choices({}, WORKS_SCHEMA, state=request.form.get(imports.STATE_FIELD, ""))

@@ -2,7 +2,7 @@
 
 import io
 from dataclasses import replace
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from functools import partial
 
 import pytest
@@ -10,13 +10,15 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns.participation import ensure_joined
-from portal.core.actor import RequestGrant
+from portal.core.actor import RequestGrant, system_actor
 from portal.core.errors import Conflict, Forbidden
+from portal.lib.storage.pending_uploads import PendingUploadStore
 from portal.signoffs import service as signoffs
 from portal.signoffs.disclosure import notices
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.privacy import erase_signer
 from portal.signoffs.signed_works.earlier_lists import find_earlier_list, provide_list
+from portal.web.installation import current_temp_files
 from portal.works.claim_rules import NOT_OURS
 from portal.works.claims.service import answer_claims, settle_claims
 from portal.works.fields.columns import WorkField
@@ -581,3 +583,18 @@ def test_staff_can_type_a_companys_titles(site):
         "Mist, Again",
         "月の歌",
     }
+
+
+def test_file_from_staff_is_deleted_once_it_is_submitted_or_abandoned(site):
+    start_next_case(site)
+    with site.app.app_context():
+        files = current_temp_files()
+    folder = files.below("staff-lists")
+    open_staff_page(site).press("Preview", works_titles="Sun").press("Submit this list")
+    assert list(folder.place.names()) == []
+    open_staff_page(site).press("Upload", file=(io.BytesIO(b"Title\nMoon"), "works.csv"))
+    folder.put(b"Left by version 2.0")
+    uploads, later = PendingUploadStore(files), system_actor(datetime.now(UTC) + timedelta(hours=25))
+    assert (len(list(folder.place.names())), uploads.is_past(later)) == (2, True)
+    uploads.sweep(later)
+    assert list(folder.place.names()) == []
