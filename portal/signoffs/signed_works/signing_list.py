@@ -70,7 +70,10 @@ class ListEntry:
 
 def parse_titles(text: str) -> list[WorkRow]:
     """Return a work for each distinct title. Raises `ValidationError` for a line that cannot be one."""
-    return list({_normalize_title(row.title): row for row in _parse_lines(text)}.values())
+    rows: dict[tuple[str, ...], WorkRow] = {}
+    for row in _parse_lines(text):
+        rows.setdefault(_normalize_title(row.title), row)
+    return list(rows.values())
 
 
 def list_repeated_titles(text: str) -> list[str]:
@@ -105,8 +108,8 @@ def _parse_lines(text: str) -> WorkColumns:
 
 
 def _normalize_title(title: str) -> tuple[str, ...]:
-    """Ignore enclosing quotes and character width. Other punctuation may be all that marks a sequel."""
-    return tuple(split_quoted_titles(unicodedata.normalize("NFKC", title)))
+    """Ignore enclosing quotes, case and character width. Other punctuation may be all that marks a sequel."""
+    return tuple(split_quoted_titles(unicodedata.normalize("NFKC", title).casefold()))
 
 
 def is_submitted_by_signing(saved: ListView) -> bool:

@@ -51,6 +51,10 @@ def test_each_quoted_title_is_one_work(text):
     assert [row.title for row in parse_titles(text)] == ["海", "山"]
 
 
+def test_repeated_title_keeps_its_first_spelling():
+    assert [row.title for row in parse_titles("The Long Tide\nthe long tide")] == ["The Long Tide"]
+
+
 def test_quotes_within_a_title_are_kept():
     assert [row.title for row in parse_titles("「海」の歌\n『「山」の歌』")] == ["「海」の歌", "「山」の歌"]
 

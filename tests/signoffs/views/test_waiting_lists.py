@@ -110,7 +110,7 @@ def test_fixed_rows_keep_their_positions(site, round_id, upload):
 def test_signer_is_told_that_repeated_lines_are_one_work(site, round_id):
     site.scenario.submissions.clear()
     request_signer(site, round_id)
-    page = sign(open_link(site), naming="public", works_titles="Sun\nMoon\nSun")
+    page = sign(open_link(site), naming="public", works_titles="Sun\nMoon\nsun")
     assert "Lines with the same title are listed as one work." in page.html.text_content()
     assert get_answer(site, round_id).works == 2
 
