@@ -35,6 +35,7 @@ from portal.evidence import service as evidence
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.issuance import service as issuance
+from portal.letters.record.schema import EditionKind
 from portal.members.seats.authority import EvidenceUpload, claim_authority, verify_authority
 from portal.members.seats.service import add_seat, list_seats
 from portal.rehearsal.example_letters import load_example_brief
@@ -415,7 +416,8 @@ def test_litigation_file_has_scans_mandates_and_dated_withdrawals(issued):
     db.run(evidence.add_exhibit, scenario.staff, **scope, **clip, files=house.files)
     add_private_entries(issued)
     deliver(issued)
-    issued.run(send_letter, email=LetterEmail(["legal@labs.example"], note="Please read this."), house=house)
+    email = LetterEmail(["legal@labs.example"], note="Please read this.", edition=EditionKind.addressee)
+    issued.run(send_letter, email=email, house=house)
     make_worker(house).drain(NEXT_MORNING)
     files = collect(scenario.staff)
     (scan,) = (
