@@ -1,4 +1,8 @@
-"""Find the lines of a works list that a person must be asked about. No I/O."""
+"""Find the lines of a works list that a person must be asked about. No I/O.
+
+No pattern can tell a title from a remark, so a match only raises a question. The patterns do not try to
+interpret a line: "not confidential" and "L.A. Confidential" both have a mark.
+"""
 
 from __future__ import annotations
 
@@ -7,111 +11,117 @@ import unicodedata
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from portal.works.formats.confidential_remarks import may_be_confidential, says_confidential
+from portal.table_imports.tables.values.text import is_placeholder
 
-_QUOTED: Final = r'(?:「[^「」]+」|『[^『』]+』|｢[^｢｣]+｣|《[^《》]+》|“[^“”]+”|"[^"]+")'
-_WORKS: Final = r"(?:titles|works|films|books|songs|publications|catalog(?:ue)?|repertoire)"
-_PLACEHOLDER: Final = (
-    r"[-‐–—―ー_.・*/×]*|none(?: yet| at .+)?|n[./]?a|nil|nothing(?: to (?:add|list))?|not applicable|tb[acd]"
-    rf"|no(?: {_WORKS}(?: to .+| yet)?)?|etc|and (?:many )?(?:more|others)|to follow"
-    r"|aucune?|néant|sans objet|keine|ningun[oa]|nessun[oa]|nenhuma?|geen|无|없음"
-    r"|(?:特に|とくに|該当.{0,4})?(?:なし|無し|ありません|ございません)|無|未定|(?:その)?(?:他|ほか)(?:多数)?|など|以上"
+_MARK: Final = re.compile(
+    r"""
+    confidential|unannounced|embargo|withh[eo]ld|(?<![a-z])nda(?![a-z])|internal\ (?:use|only)
+    |(?:\bnot|\bcannot|n['’]t|\bdont)\s+(?:(?:to|be|been|for|yet|make)\s+){0,3}
+        (?:publi[cs]|list(?:ed|ing)?\b|disclos|announc|share|release|mention|include)
+    # These words are common in names, so they count only at the end of a clause or on their own.
+    |(?:^|[(\[【※*,;:/]|\s-|[–—]|\b(?:keep|kept|is|are|it|this|still|strictly)\b)\s*(?:private|secret)
+        (?!\s*[\w'’]|-\w)
+    |\b(?:keep|leave)\b.{0,80}\b(?:private|secret|(?:off|out\ of)\ the\ (?:letter|list|public))\b
+    |[非未不](?:公[開表]|掲載|開示|発表|解禁)(?<!劇場未公開)(?<!日本未公開)|(?:発表|解禁|公[開表])前
+    |[外極丸ル]秘|\(秘\)|機密|秘密保持|内密|[口他][外言](?:禁止|無用)|取り?扱い?注意|関係者限|伏せて
+    |(?:掲載|公[開表]|開示|発表).{0,6}(?:ない|ません|不[可要]|禁|ng|控え|見[送合]|遠慮)|載せ[なず]
+    """,
+    re.VERBOSE | re.MULTILINE,
 )
-_HEADING: Final = (
-    rf".*:|【[^】]*】|■.*|title|(?:our |list of )?{_WORKS}|タイトル|(?:作品|著作物)(?:名|一覧|リスト)"
+_MARK_STEMS: Final = (
+    *("confidential", "announc", "embargo", "withh", "nda", "internal", "private", "secret"),
+    *("publi", "list", "disclos", "share", "release", "mention", "include", "letter"),
+    *("公", "載", "開示", "発表", "禁", "秘", "密", "無用", "注意", "関係者", "伏せ"),
 )
-_NOTE: Final = (
-    r"(?:please )?(?:see|as|as per|refer to) (?:the |our )?"
-    r"(?:attach\w+|enclos\w+|list|spreadsheet|website)\b.*"
-    r"|(?:see|as|same as) (?:above|below)|(?:list |file )?attached"
-    rf"|(?:all (?:of )?(?:our )?|(?:our )?(?:entire|whole|full) ){_WORKS}\b.*"
-    r"|(?:notes?|nb|ps|tel|注|備考):.*|※.*|https?://\S+|please (?:call|contact|email|note)\b.*"
-    r"|(?:(?:we|i) )?will (?:send|email|upload)\b.*|(?:list|more|details) to follow"
-    r"|(?:別紙|別添|添付|別途|弊社|当社|全作品|(?:すべて|全て)の(?:作品|著作物)|(?:後日|追って).*(?:送|提出|連絡)).*"
-)
-# A plain です or ます also ends many titles, so only the forms of business correspondence count.
-_COURTESY: Final = (
-    r".*(?:(?:いた|致)しま(?:す|した)|申し上げます|ございま(?:す|せん)|おりま(?:す|せん)|(?:いただ|頂)きます"
-    r"|(?:お願い|お送り|お知らせ|ご覧|送付|提出|連絡|確認|追加|報告|参照)(?:します|ください|下さい)"
-    r"|送ります"
-    r"|(?:予定|以上|未定|[とど]おり|通り)です|(?:確認|調査|検討|準備|作成)中(?:です)?)"
-    r"|(?:many )?thanks[,!]?|(?:kind |best |warm )?regards\b.*|best wishes,?"
-    r"|(?:(?:we|i)(?: are| am|['’]re|['’]m) )?(?:still )?(?:checking|compiling)(?:[,;].*| with .+)?"
-    r"|.*\b(?:be in touch|get back to you|let (?:you|us) know)\b.*"
-)
-_EARLIER_LIST: Final = (
-    r"(?:see|as|(?:the )?same(?: \w+)? as) (?:(?:in|for|per) )?(?:the |our )?"
-    r"(?:before|previous(?:ly)?|(?:last|previous|earlier|first|original) (?:time|year|letter|list)\b.*)"
-    r"|same|ditto|unchanged|no (?:changes?|additions)(?: (?:from|since|to) .+)?"
-    r"|(?:as )?(?:already|previously) (?:sent|submitted|provided|given|listed)\b.*"
-    r"|(?:前回|前便|先日|以前|従来|従前|昨年|前年|初回|上記|下記|(?:前|先|最初)の(?:書簡|リスト))"
-    r".*(?:同じ|おなじ|同様|同一|[とど]おり|通り|まま|参照|提出|送付|リスト|変更|変わ).*"
-    r"|(?:同上|同前|(?:[上前][とに])?同じ|.*(?:提出|送付|登録|回答)済み?)(?:です|の.+)?"
-    r"|(?:特に)?(?:(?:変更|追加|変わり)[・、はも]?)+(?:なし|無し?|ありません|ございません)(?:です)?"
-)
-_SEVERAL_WORKS: Final = (
-    rf"{_QUOTED}.*(?:(?:と|及び|および|and) ?{_QUOTED}|(?:ほか|他|など|等)(?:多数|\d+\w+)?)"
-)
-# Titles also begin with punctuation, or like "No. 5", "No-Man's Land" and "No, No, Nanette".
-_PLACEHOLDER_WITH_NOTE: Final = (
-    rf"(?=\w)(?!no(?:\. ?\d|-\w|, no,))(?:{_PLACEHOLDER})(?:です)? ?[-‐–—―,;:.!?/(、。].+"
-)
-_NOT_A_TITLE: Final = re.compile(
-    f"{_PLACEHOLDER}|{_PLACEHOLDER_WITH_NOTE}|{_HEADING}|{_NOTE}|{_COURTESY}|{_EARLIER_LIST}|{_SEVERAL_WORKS}"
-)
-_EMPTY_LINE: Final = re.compile(f"{_PLACEHOLDER}|{_HEADING}")
-_CONTACT_DETAILS: Final = re.compile(r"\w@[\w-]+\.[a-z]{2}|(?<!\d)(?:\+|0)\d(?:[ ()-]{0,2}\d){8}")
+"""Every match of `_MARK` contains one of these, which are much faster to search for."""
 
-# Titles can be sentences too, so a remark needs both the form of a sentence and a word of correspondence.
-_MIN_SENTENCE_WORDS: Final = 4
+_HEADING: Final = re.compile(
+    r"""
+    .*:|[■□◆◇●▼▶].*|【[^】]*】|<[^>]*>|〈[^〉]*〉|[-=*]{2}.*[-=*]{2}
+    |(?:(?:our|other|new|list\ of|children['’]?s|picture|feature|short|tv|non-?)\ ?)*
+        (?:titles?|works|(?:text|audio|e-?)?books|fiction|novels|poetry|comics|manga|magazines|journals|films
+        |movies|series|documentaries|drama|animation|anime|music|songs|albums|games|backlist|forthcoming)
+    |(?:(?:その他|[新既]刊|書籍|小説|文芸|文庫|新書|単行本|絵本|児童書|実用書|雑誌|漫画|マンガ|コミックス?|映画|劇場版?
+        |テレビ|tv|ドラマ|アニメ(?:ーション)?|シリーズ|音楽|楽曲|ゲーム
+        |作品名?|著作物|タイトル|一覧|リスト)[・\ ]?)+
+    """,
+    re.VERBOSE,
+)
+_NOTE_START: Final = re.compile(
+    r"""
+    ※|\([^()]*\)$|(?:notes?|nb|ps|total|注|備考):|合計|以[上下](?!\w)|no$|(?:see|list|file)\ attached
+    # A stock answer, alone or before an explanation
+    |(?:none|nil|n/?a|nothing|various|same|ditto|unchanged|etc|thanks|regards|aucune?|keine
+        |(?:特に)?(?:なし|無し)(?:です)?|同上)(?:$|\ ?[,;.(、。]|\ [-–—])
+    """,
+    re.VERBOSE,
+)
+# Each alternative begins with a literal character, which makes the search several times faster.
+_NOTE_PART: Final = re.compile(
+    r"""
+    ://|www\.|@[\w-]+\.[a-z]{2}|0(?<!\d0)\d(?:[\ ()-]{0,2}\d){8}|\+\d(?:[\ ()-]{0,2}\d){8}
+    |弊社|当社|自社|別[紙添途]|添付|送付|提出|該当|参照|省略|上記|下記|前回|全作品|確認中|準備中|検討中|変更は?[な無]
+    |いたしま|致しま|お願いしま|ございま|おりま|予定です|以上です|未定です|同様$|と同じ$|他多数|ほか(?:多数|\d+[点作冊])
+    |」と「|』と『
+    """,
+    re.VERBOSE,
+)
+# Titles can be sentences too, so a sentence counts only with one of these words, or as the whole list.
 _CORRESPONDENCE: Final = re.compile(
-    r"\b(?:please|kindly|sorry|thanks?|we|our|us|you|your|i|let me know|do not|don['’]t|not sure"
-    rf"|{_WORKS}|title|list(?:s|ed)?|spreadsheet|isbns?|rights|ones|others|the rest"
-    r"|(?:this|that|first|last) one"
-    r"|send(?:ing)?|sent|e?mail(?:ed)?|attach\w*|upload\w*|publish\w*|print(?:ed)?|confidential"
-    r"|add(?:ed)?|include[ds]?|remove[ds]?|confirm(?:ed)?|provide[ds]?"
-    r"|more (?:coming|to|later|soon)|to (?:come|follow)|next (?:week|month))\b"
-    r"|作品|著作|タイトル|リスト|一覧|残り|上記|下記|(?:他|ほか)に[もは]|担当|権利|対象|[他御貴]社|公開|公表|掲載|出版|絶版"
-    r"|送付|提出|連絡|確認|追加|削除|後日|来[週月]|次第|(?:くだ|下)さい"
+    r"""
+    \b(?:please|sorry|thanks|regards|we|our|titles?|(?:back)?lists?|listed|catalog(?:ue)?|spreadsheet|website
+        |rights|isbns?|send|sent|e?mail(?:ed)?|attach\w+|upload\w*|add|confirm\w*|checking|not\ sure
+        |no\ changes?|same\ as|as\ (?:before|above|below)|see\ (?:above|below)|to\ follow|the\ rest
+        |(?:this|first|second|last)\ one|later|next\ (?:week|month)|at\ (?:the\ moment|present|this\ time)
+        |for\ now|more$)\b
+    |^(?:none|nothing|more)\b
+    |作品|著作|タイトル|リスト|一覧|残り|担当|権利|対象|出版|絶版|連絡|確認|追加|後日|後ほど|来[週月]|メール|送り|ご覧|特に
+    """,
+    re.VERBOSE,
 )
-_POLITE_ENDING: Final = re.compile(
-    r"(?:ま(?:す|せん|した)|で(?:す|した|しょう)|ください|下さい)[かが]?[?!]?$"
+_JAPANESE_ENDINGS: Final = (
+    *("ます", "ません", "ました", "です", "でした", "でしょう"),
+    *("ください", "下さい", "。"),
 )
-
-_MARK: Final = re.compile(r"confidential|社外秘|(?:\bnot|n['’]t) (?:publish|list|disclose)\b|\bwithhold\b")
+_ENGLISH_SENTENCE: Final = re.compile(r"[.?]$|n['’]t\b|\b(?:am|is|are|has|have|do|does|will|can|cannot)\b")
 
 
 def find_marks(texts: Iterable[str]) -> set[str]:
-    """Return those of *texts* that have a mark such as "confidential" anywhere in them."""
-    candidates = filter(may_be_confidential, set(texts))
-    return {text for text in candidates if says_confidential(text) or _MARK.search(text.lower())}
+    """Return those of *texts* that have a mark such as "confidential". This is fast enough for a column."""
+    originals = list(set(texts))
+    folded = list(map(_fold, originals))
+    column = "\n".join(folded)
+    candidates = {text for stem in _MARK_STEMS if stem in column for text in folded if stem in text}
+    marked = set(filter(_MARK.search, candidates))
+    return {original for original, text in zip(originals, folded, strict=True) if text in marked}
 
 
 def find_remarks(titles: Sequence[str]) -> set[str]:
-    """Return those of a list's *titles* that read like a remark, placeholder or heading."""
-    if len(titles) == 1 and _POLITE_ENDING.search(_normalize_note(titles[0])):
-        return set(titles)
-    return set(filter(_is_note, titles))
+    """Return those of a whole list's *titles* that read like a remark, placeholder or heading."""
+    return {title for title in titles if _is_remark(title, is_whole_list=len(titles) == 1)}
 
 
 def is_for_staff(line: str) -> bool:
     """Return True if a line that is left out says more than a placeholder or heading."""
-    return not _EMPTY_LINE.fullmatch(_normalize_note(line))
+    return not (is_placeholder(line) or _HEADING.fullmatch(_fold(line).strip()))
 
 
-def _is_note(title: str) -> bool:
-    """Return True if a line looks like "none", a heading or a note."""
-    text = _normalize_note(title)
-    is_sentence = _is_sentence_case(title) or _POLITE_ENDING.search(text)
-    is_remark = is_sentence and _CORRESPONDENCE.search(text)
-    return bool(is_remark or _NOT_A_TITLE.fullmatch(text) or _CONTACT_DETAILS.search(text))
-
-
-def _normalize_note(line: str) -> str:
-    return unicodedata.normalize("NFKC", line).casefold().strip("()[] ").rstrip(".。")
+def _is_remark(title: str, *, is_whole_list: bool) -> bool:
+    text = _fold(title).strip()
+    if is_placeholder(text) or _HEADING.fullmatch(text) or _NOTE_START.match(text) or _NOTE_PART.search(text):
+        return True
+    if text.rstrip("?!かが").endswith(_JAPANESE_ENDINGS):
+        return is_whole_list or bool(_CORRESPONDENCE.search(text))
+    return _is_sentence_case(title) and bool(
+        _CORRESPONDENCE.search(text) or (is_whole_list and _ENGLISH_SENTENCE.search(text))
+    )
 
 
 def _is_sentence_case(line: str) -> bool:
-    """Return True for several words of which most begin in lower case."""
-    words = line.split()
-    return len(words) >= _MIN_SENTENCE_WORDS and 2 * sum(word[0].islower() for word in words) > len(words)
+    """Return True if most words after the first are in lower case."""
+    words = line.split()[1:]
+    return 2 * sum(map(str.islower, words)) > len(words)
+
+
+def _fold(text: str) -> str:
+    return unicodedata.normalize("NFKC", text).lower()

@@ -102,7 +102,7 @@ def fold_text(text: str) -> str:
 def is_placeholder(text: str) -> bool:
     """Return True for text that stands for an empty cell, such as ``-``, ``N/A``, なし or 不明.
 
-    Do not apply this to titles or consent. ``NA`` is not a placeholder, because it is Namibia's code.
+    Do not discard a title or consent for this. ``NA`` is not a placeholder, because it is Namibia's code.
     """
     if not text or len(text) > 20:
         return False
