@@ -6,17 +6,19 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from flask import request
+from flask import request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
+from portal.core.actor import Actor
 from portal.core.errors import FieldError
-from portal.core.i18n.messages import msg, msg_plural
+from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_recovery import preserve_fields
 from portal.web.parameters import get_int_parameter, require_form_number
+from portal.web.responses import flash_undo_and_redirect
 from portal.works.fields import cell_parsers, cell_text, identifier_cells
 from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import TITLE_FIELDS, WorkField
@@ -26,7 +28,7 @@ from portal.works.forms import WorkForm
 from portal.works.lists import invalid_rows
 from portal.works.lists.service import get_works_list
 from portal.works.views.base import bp, is_for_statement, member_scope, render_page
-from portal.works.views.lists import get_error_location, redirect_to_list_with_undo, save_work_form
+from portal.works.views.lists import get_error_location, save_work_form
 
 
 @route(bp, "/campaigns/<campaign_id>/works/mend", Permission.works_edit)
@@ -63,7 +65,7 @@ def mend(campaign_id: str, number: int) -> ResponseReturnValue:
     if form.validate_on_submit():
         problems, status = save_work_form(act, scope, form, number=target, mends=number)
         if not problems:
-            return redirect_to_list_with_undo(msg("Work added to your list."), act, campaign_id)
+            return _redirect_to_next_step(msg("Work added to your list."), act, campaign_id)
     elif form.errors:
         problems, status = (), 422
     return render_page(
@@ -83,7 +85,19 @@ def take_out(campaign_id: str) -> ResponseReturnValue:
         shown=require_form_number("version"),
     )
     message = msg_plural("%(n)s row removed.", "%(n)s rows removed.", count)
-    return redirect_to_list_with_undo(message, act, campaign_id)
+    return _redirect_to_next_step(message, act, campaign_id)
+
+
+def _redirect_to_next_step(message: LazyMessage, act: Actor, campaign_id: str) -> ResponseReturnValue:
+    """Go to the remaining invalid rows, or else to the signing form of a posted round, or the list."""
+    view = db.read(get_works_list, act, **member_scope(act, campaign_id))
+    endpoint, values = ".show", {"campaign_id": campaign_id}
+    if view.to_mend:
+        endpoint = ".to_mend"
+    elif round_id := request.form.get("signs"):
+        endpoint, values = "signoffs.sign", {"round_id": round_id, "_anchor": "answer"}
+    undo_url = url_for(".undo", campaign_id=campaign_id)
+    return flash_undo_and_redirect(message, undo_url, {"version": str(view.version)}, endpoint, **values)
 
 
 _SELECT_PARSERS: Final[Mapping[WorkField, Callable[[str], Any]]] = {
