@@ -115,6 +115,7 @@ WHY_PUBLIC: Final[Mapping[str, str]] = {
     "signoffs.link": (
         "A personal link (256 bits) shows the letter; answering needs an emailed code or a sign-in"
     ),
+    "signoffs.handed_over": "Confirms a hand-over, only in the browser that made it; otherwise 404",
     "signoffs.link_image": "Only images in a revision of the letter behind a personal link",
     "signoffs.link_logo": "The member's own logo on the page of a personal link, if the letter prints logos",
     "signoffs.sign_in_code": "Sign-in with an emailed code; the response is the same for every email address",

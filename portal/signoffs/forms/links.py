@@ -111,6 +111,10 @@ class SignInCodeForm(ResumeForm):
     )
 
 
+_NAMED_ADDRESS: Final = re.compile(r"(?P<name>[^<>＜＞@]*)[<＜](?P<email>[^<>＜＞]+)[>＞][;,]?")
+"""An address as a mail client copies it, in either field."""
+
+
 class ColleagueForm(FutureLettersForm):
     """The colleague who should sign, or upload the works list: one of the company's people, or a new one."""
 
@@ -131,6 +135,9 @@ class ColleagueForm(FutureLettersForm):
     def get_colleague(self, people: Sequence[CompanyPerson]) -> CompanyPerson:
         """Return the person whose address was typed, or else the one who was selected."""
         name, email = self.name.data or "", (self.email.data or "").strip()
+        if pasted := _NAMED_ADDRESS.fullmatch(email or name.strip()):
+            name = (email and name.strip()) or pasted["name"].strip().strip('"')
+            email = pasted["email"].strip()
         chosen = next((person for person in people if person.email == self.person.data), None)
         return (
             replace(chosen, name=name or chosen.name) if chosen and not email else CompanyPerson(email, name)

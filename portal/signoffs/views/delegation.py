@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from functools import partial
+from typing import Final
 
 from flask import redirect, render_template, request, url_for
+from flask import session as cookie
 from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns.sharing import is_withheld
 from portal.core.assurance import Assurance
-from portal.core.errors import Conflict, Forbidden, PortalError
+from portal.core.errors import Conflict, Forbidden, NotFound, PortalError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.identity.people.credentials import is_covered_by_sso
@@ -22,10 +24,13 @@ from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.copies import list_successors
 from portal.signoffs.requests.links import needs_second_factor
 from portal.signoffs.views.base import bp
-from portal.web.access import get_endpoint_access, route
+from portal.web.access import get_endpoint_access, public, route
 from portal.web.context import current_actor, get_signed_in_user
 from portal.web.form_recovery import capture_form
 from portal.web.responses import flash_and_redirect, handle_portal_error, wants_json
+from portal.web.unsent_forms import read_entries, write_entries
+
+_HAND_OVER_KEY: Final = "hand_over"
 
 
 @bp.app_errorhandler(Forbidden)
@@ -51,6 +56,14 @@ def delegate(round_id: str | None = None, letter_id: str | None = None) -> Respo
 def request_works(round_id: str | None = None, letter_id: str | None = None) -> ResponseReturnValue:
     """Ask a colleague to upload the works list."""
     return _ask_colleague(round_id, letter_id, for_works=True)
+
+
+@public(bp, "/request-sent")
+def handed_over() -> ResponseReturnValue:
+    """Confirm this browser's last hand-over, which may have ended its session."""
+    if (sent := read_entries(cookie.get(_HAND_OVER_KEY))) is None:
+        raise NotFound
+    return render_template("signoffs/handed_over.html", sent=sent)
 
 
 def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bool) -> ResponseReturnValue:
@@ -93,15 +106,27 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
                 name=new_request.name,
             )
         return flash_and_redirect(message, "signoffs.letter", letter_id=stage.letter_id)
-    # No redirect after passing on the signature: that ends a code session, which could open no further page.
+    usual = db.fetch(find_company_signer, db.fetch(get_company_id, member_id))
+    if new_request is not None:
+        sent = {
+            "subject": dict(stage.subject),
+            "name": new_request.name,
+            "email": new_request.email,
+            "for_supporter": stage.for_supporter,
+            "usual": usual and {"name": usual.name, "email": usual.email},
+            "stays_copied": form.keep_copied.data,
+        }
+        cookie[_HAND_OVER_KEY] = write_entries(sent)
+        if cookie[_HAND_OVER_KEY] is None:  # The file store has failed.
+            return render_template("signoffs/handed_over.html", sent=sent)
+        return redirect(url_for("signoffs.handed_over"), 303)
     page = render_template(
         "signoffs/sign_delegate.html",
         stage=stage,
         form=form,
         problems=form.problems,
         for_works=for_works,
-        sent=new_request,
-        usual=db.fetch(find_company_signer, db.fetch(get_company_id, member_id)),
+        usual=usual,
         has_people=bool(people),
         needs_account=db.fetch(needs_second_factor, stage)
         or db.fetch(is_covered_by_sso, member_id=member_id, email=get_signed_in_user().email),

@@ -47,6 +47,7 @@ EXEMPT_ENDPOINTS = {
     "letters.stage_preview": "a PDF of the letter's text",
     "letters.link_preview": "a PDF of the letter's text",
     "correspondence.letter_copy": "a PDF of the letter with its current signatories",
+    "signoffs.handed_over": "needs a hand-over in the same browser; test_hand_over.py checks this page",
     **dict.fromkeys(
         ("signoffs.link", "signoffs.link_code", "signoffs.delegate", "signoffs.request_works"),
         "needs a personal link at Standard assurance; test_signing_link.py checks these pages",
