@@ -198,9 +198,9 @@ def find_task_by_key(session: Session, key: str) -> TaskView | None:
     return None if row is None else to_task_view(row)
 
 
-def list_open_payloads(session: Session, kind: str) -> Sequence[Mapping[str, Any]]:
-    """Return the payloads of the queued and running tasks of this kind. The caller checks access."""
-    return session.scalars(sa.select(Task.payload).where(Task.kind == kind, Task.ended_at.is_(None))).all()
+def list_open_payloads(session: Session, *kinds: str) -> Sequence[Mapping[str, Any]]:
+    """Return the payloads of the queued and running tasks of these kinds. The caller checks access."""
+    return session.scalars(sa.select(Task.payload).where(Task.kind.in_(kinds), Task.ended_at.is_(None))).all()
 
 
 def get_task_file(session: Session, act: Actor, *, errand_id: str) -> TaskFile:

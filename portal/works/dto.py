@@ -104,6 +104,7 @@ class ListView:
     """A member's list for a campaign. ``version`` and ``count`` are 0 until something is added.
 
     ``undoable`` is whether the last change can still be undone. ``to_mend`` counts the invalid rows.
+    ``is_importing`` is set only for a list that holds up a signature, while a task reads or imports its file.
     """
 
     campaign_id: str
@@ -119,6 +120,7 @@ class ListView:
     undoable: bool
     to_mend: int
     is_opened: bool = False
+    is_importing: bool = False
 
     @property
     def is_submitted(self) -> bool:
@@ -127,8 +129,8 @@ class ListView:
 
     @property
     def key(self) -> str:
-        """Identifies the list's contents together with any pending upload."""
-        return f"{self.version}:{self.upload.id if self.upload else ''}"
+        """Identifies the list's contents together with any pending upload or running import."""
+        return f"{self.version}:{self.upload.id if self.upload else ''}{'+' if self.is_importing else ''}"
 
     @property
     def open(self) -> bool:

@@ -11,6 +11,7 @@ from portal.tasks.runner import TaskHandler
 from portal.works import exports, tasks
 from portal.works.claims import open_count
 from portal.works.claims.emails import notify_new_claims
+from portal.works.lists.running_imports import CONFIRM_UPLOAD_TASK, READ_UPLOAD_TASK
 from portal.works.published_lists.tasks import (
     CHECK_TASK,
     PREVIEW_TASK,
@@ -37,8 +38,8 @@ def register_jobs(jobs: JobRegistry) -> None:
 
 def get_task_handlers(temp_files: FileStore) -> dict[str, TaskHandler]:
     return {
-        tasks.READ_UPLOAD_TASK: tasks.make_read_upload_handler(temp_files),
-        tasks.CONFIRM_UPLOAD_TASK: tasks.run_confirm_upload,
+        READ_UPLOAD_TASK: tasks.make_read_upload_handler(temp_files),
+        CONFIRM_UPLOAD_TASK: tasks.run_confirm_upload,
         tasks.SUBMIT_LIST_TASK: tasks.run_submit_list,
         tasks.DUPLICATE_SCAN_TASK: tasks.run_duplicate_scan,
         tasks.ERROR_REPORT_TASK: tasks.make_error_report_handler(temp_files),

@@ -29,10 +29,9 @@ from portal.works.formats import error_report, spreadsheet
 from portal.works.formats.spreadsheet import WorksImportOptions
 from portal.works.lists import duplicates, uploads
 from portal.works.lists import service as lists
+from portal.works.lists.running_imports import CONFIRM_UPLOAD_TASK, READ_UPLOAD_TASK
 from portal.works.submissions import service as submissions
 
-READ_UPLOAD_TASK: Final = "works.read"
-CONFIRM_UPLOAD_TASK: Final = "works.confirm"
 DUPLICATE_SCAN_TASK: Final = "works.look"
 ERROR_REPORT_TASK: Final = "works.remarks"
 SUBMIT_LIST_TASK: Final = "works.submit"

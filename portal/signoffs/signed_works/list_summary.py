@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -16,6 +17,7 @@ from portal.signoffs.models import Signoff
 from portal.signoffs.requests.models import SignatureRequest, is_for_case
 from portal.signoffs.rounds.frame import has_schedule
 from portal.works.dto import ListView, SubmissionView
+from portal.works.lists.running_imports import list_running_imports
 from portal.works.lists.service import get_works_list, read_list
 from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.summary import load_first_titles
@@ -35,13 +37,18 @@ def find_signable_list(session: Session, view: RoundView, member_id: str) -> Sub
 
 
 def find_waiting_list(session: Session, act: Actor, view: RoundView) -> ListView | None:
-    """Return the company's list, if it has a previewed file or invalid rows, which signing cannot submit."""
+    """Return the company's list, if signing cannot submit it: it has invalid rows or an unfinished import."""
     if act.is_supporter or not (has_schedule(view.frame) and view.accepts_answers(act.at)):
         return None
-    row = read_list(session, view.campaign_id, act.member_id or "")
-    if not (row and (row.has_upload or row.invalid_rows) and act.may(Permission.works_upload)):
+    campaign_id, member_id = view.campaign_id, act.member_id or ""
+    # Tasks come first, so that one that ends between the two queries is seen as its preview.
+    is_importing = (campaign_id, member_id) in list_running_imports(session)
+    row = read_list(session, campaign_id, member_id)
+    is_waiting = is_importing or (row and (row.has_upload or row.invalid_rows))
+    if not (is_waiting and act.may(Permission.works_upload)):
         return None
-    return get_works_list(session, act, campaign_id=view.campaign_id, member_id=row.member_id)
+    saved = get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
+    return replace(saved, is_importing=is_importing)
 
 
 def summarize_list(session: Session, submission: SubmissionView) -> dict[str, Any]:

@@ -38,6 +38,7 @@ from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.responses import flash_message
 from portal.works.claims.service import list_visible_claims
+from portal.works.lists.running_imports import find_own_import
 from portal.works.views.base import member_scope
 from portal.works.views.uploads import start_import
 
@@ -152,13 +153,17 @@ def import_pasted_table(act: Actor, round_id: str, form: SignoffForm) -> Respons
 
 
 def locate_waiting_list(act: Actor, round_id: str, form: SignoffForm) -> str | None:
-    """Return the path of a previewed file or of invalid rows, if an approval would leave them out unasked."""
+    """Return the page that shows an unfinished import, if an approval would leave it out unasked."""
     view = db.read(get_round, act, round_id=round_id)
     waiting = db.read(find_waiting_list, act, view) if form.approves else None
     if waiting is None or request.form.get("without_list") == waiting.key:
         return None
     if db.fetch(is_answer_recorded, round_id, waiting.member_id, form.key.data or ""):
         return None
+    if task_id := db.read(find_own_import, act, view.campaign_id):
+        return url_for("tasks.show", errand_id=task_id)
+    if waiting.is_importing:  # A colleague's progress page is private.
+        return url_for("signoffs.sign", round_id=round_id)
     return url_for("works.preview" if waiting.upload else "works.to_mend", campaign_id=view.campaign_id)
 
 

@@ -31,6 +31,7 @@ from portal.works.fields.validation import WorkColumns, parse_work_row
 from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.lists import totals, undo
 from portal.works.lists.earlier_restrictions import inherit_listings
+from portal.works.lists.running_imports import list_running_imports
 from portal.works.lists.signed import require_list_unlocked
 from portal.works.models import (
     LIST_TRANSITIONS,
@@ -131,8 +132,9 @@ def _list_query(campaign_id: str, member_id: str) -> sa.Executable:
 
 @db.cached_query
 def list_waiting_member_ids(session: Session, campaign_id: str) -> frozenset[str]:
-    """Return the members that have a file in a preview, or a first list that they have not submitted."""
-    return frozenset(row.member_id for row in _waiting_lists_query(session, campaign_id))
+    """Return the members that have a file in a task or a preview, or a first list that is not submitted."""
+    importing = {member_id for case_id, member_id in list_running_imports(session) if case_id == campaign_id}
+    return frozenset(importing.union(row.member_id for row in _waiting_lists_query(session, campaign_id)))
 
 
 def map_change_times(session: Session, campaign_id: str) -> dict[str, datetime]:

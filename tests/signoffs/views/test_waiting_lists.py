@@ -11,7 +11,8 @@ from portal.core.actor import system_actor
 from portal.drafting.models import Comment
 from portal.signoffs import service
 from portal.signoffs.rounds import reminders
-from portal.signoffs.signed_works.confirmation import find_unsigned_lists
+from portal.signoffs.signed_works.confirmation import find_unsigned_lists, find_waiting_signers
+from portal.works.formats import spreadsheet
 from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.views.browsing import Page, open_link, sign
 from tests.support.scenarios import link_signer, voting_site
@@ -104,6 +105,50 @@ def test_fixed_rows_keep_their_positions(site, round_id, upload):
     approve(page, round_id)
     rows = db.fetch(load_submission_rows, get_answer(site, round_id).submission_id)
     assert [row.title for row in rows] == ["Sun", "Moon", "Star", "Rain", "Snow"]
+
+
+@pytest.mark.parametrize("removes_last", [False, pytest.param(True, marks=pytest.mark.variation)])
+def test_last_invalid_row_leads_back_to_the_signing_form(site, round_id, upload, removes_last):
+    page, campaign_id = upload(WITH_ERRORS).press("Submit this list"), site.scenario.campaign_id
+    for title in MISSING_TITLES[:2]:
+        page = fix_first_row(page, campaign_id, title)
+        assert page.html.xpath("string(//h1)") == "Rows with errors"
+    page = page.press("Remove") if removes_last else fix_first_row(page, campaign_id, "Rain")
+    page.press("Approve and sign", title="General Counsel", naming="public")
+    assert get_answer(site, round_id).works == 5 - removes_last
+
+
+@pytest.fixture
+def read_in_background(monkeypatch):
+    monkeypatch.setattr(spreadsheet, "is_small_file", lambda _data: False)
+
+
+@pytest.mark.usefixtures("read_in_background")
+@pytest.mark.parametrize("is_from_link", [False, pytest.param(True, marks=pytest.mark.variation)])
+def test_approval_waits_while_a_file_is_read(site, round_id, upload, is_from_link):
+    progress = upload(VALID)
+    page = sign(open_link(site), naming="public") if is_from_link else approve(progress, round_id)
+    assert (page.path, get_answer(site, round_id)) == (progress.path, None)
+    approve(page.press("Cancel task"), round_id)
+    assert get_answer(site, round_id).approves
+
+
+@pytest.mark.variation
+@pytest.mark.usefixtures("read_in_background")
+def test_approval_waits_while_a_colleagues_file_is_read(site, round_id, upload):
+    page = upload(VALID).open(f"/rounds/{round_id}/delegate")
+    page.press("Send request", name="Pat Lark", email="pat@lark.example")
+    page = sign(open_link(site, "pat@lark.example"), "pat@lark.example", naming="public")
+    assert "is still being imported" in page.text
+    assert (get_answer(site, round_id), page.value("naming")) == (None, "public")
+
+
+@pytest.mark.variation
+@pytest.mark.usefixtures("read_in_background")
+def test_staff_see_a_file_that_was_signed_without_while_it_is_read(site, round_id, upload):
+    skip_list(upload(VALID), round_id)
+    answer, view = get_answer(site, round_id), db.fetch(service.get_round_unchecked, round_id)
+    assert db.fetch(find_waiting_signers, view, [answer]) == [answer.member_id]
 
 
 @pytest.mark.variation
