@@ -114,18 +114,22 @@ def add_volume(title: str, volume: str) -> str:
 
     *volume* can also be a recording's version, such as "Radio Edit".
     """
-    volume = unicodedata.normalize("NFKC", volume).strip()
-    if not re.search(r"\w.?[()].*\w", volume[:MAX_TEXT]):
-        volume = volume.strip("() \t\r\n")
+    volume = volume.strip()
+    if enclosed := _IN_PARENTHESES.fullmatch(volume):
+        volume = enclosed[1].strip()
     if not title.strip() or is_blank(volume):
         return title
-    if title.rstrip().lower().endswith(tuple(form % volume.lower() for form in ("(%s)", "[%s]", " - %s"))):
+    plain, plain_title = (unicodedata.normalize("NFKC", text).strip() for text in (volume, title[-MAX_TEXT:]))
+    if plain_title.lower().endswith(tuple(form % plain.lower() for form in ("(%s)", "[%s]", " - %s"))):
         return title
-    volume = re.sub(r"(?i)^(?:第|vol(?:ume|\.)?)? ?0*(\d+)(?:\.0)? ?巻?$", r"\1", volume)
-    ending = _TITLE_ENDING.search(unicodedata.normalize("NFKC", title[-MAX_TEXT:]).strip())
-    return title if ending and volume in ending.groups() else f"{title.rstrip()} ({volume})"
+    if number := _VOLUME_NUMBER.fullmatch(plain):
+        volume = plain = number[1]
+    ending = _TITLE_ENDING.search(plain_title)
+    return title if ending and plain in ending.groups() else f"{title.rstrip()} ({volume})"
 
 
+_IN_PARENTHESES: Final = re.compile(r"[(（]([^()（）]*)[)）]")
+_VOLUME_NUMBER: Final = re.compile(r"(?i)(?:第|vol(?:ume|\.)?)? ?0*(\d+)(?:\.0)? ?巻?")
 _TITLE_ENDING: Final = re.compile(
-    r"(?<=\D)0*(\d+)巻?[)\]】]?(?: ?\(\D+\))?$|[ (\[【]([^\d ()\[\]【】]+)[)\]】]?$"
+    r"(?<=\D)(?<!\d[-.,/:])0*(\d+)巻?[)\]】]?(?: ?\(\D+\))?$|[ (\[【]([^\d ()\[\]【】]+)[)\]】]?$"
 )

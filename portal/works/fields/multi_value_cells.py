@@ -6,7 +6,7 @@ Errors and empty cells are treated as in `portal.works.fields.cell_parsers`.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from fractions import Fraction
 from typing import Final
 
@@ -30,7 +30,7 @@ _SPACES = re.compile(r"\s+")
 _IN_BRACKETS = re.compile(r"(?P<text>.+?)\s*[\[［【](?P<annotations>[^\[\]［］【】]+)[\]］】]", re.DOTALL)
 """Square brackets only: parentheses can be part of a name or title, as in ``Cowboy Bebop (TV)``."""
 _TITLE_SEPARATOR = re.compile(r"(?<!\\)\||\n")
-_NAME_SEPARATOR = re.compile(r"(?<!\\)[|;；]|\n")
+NAME_SEPARATOR: Final = re.compile(r"(?<!\\)[|;；]|\n")
 
 
 def _split_entries(cell: str, separator: re.Pattern[str]) -> Iterator[str]:
@@ -52,20 +52,20 @@ def _split_annotations(entry: str) -> tuple[str, list[str]]:
     ]
 
 
-def _split_names(text: str) -> Iterable[str]:
-    if is_blank(text):
-        return ()
-    if is_ditto(text):
-        raise CellError(msg("“%(text)s” refers to another row. Enter the names in full.", text=text))
-    if "|" not in text:
-        text = CO_OWNER_SEPARATOR.sub(lambda match: "\n" if match["separator"] else match[0], text)
-    return _split_entries(text, _NAME_SEPARATOR)
+def _split_names(text: str) -> list[str]:
+    if ditto := next(filter(is_ditto, text.splitlines()), None):
+        raise CellError(msg("“%(text)s” refers to another row. Enter the names in full.", text=ditto))
+    return list(_split_entries(text, NAME_SEPARATOR))
 
 
 def parse_creators(given: str) -> tuple[str, ...]:
-    """Parse creators' names, separated like co-owners. "Doe, Jane" and "Salt & Pepper" are one name each."""
-    entries = (name for line in given.splitlines() for name in _split_names(line))
-    names = tuple(dict.fromkeys(entries))
+    """Parse credits, separated by line breaks, "|" or semicolons.
+
+    Commas, 、 and slashes are not separators, because they also tie names to a role: 甲野花子、乙野次郎／著.
+    """
+    if is_blank(given):
+        return ()
+    names = tuple(dict.fromkeys(_split_names(given)))
     if len(names) > MAX_CREATORS:
         raise CellError(msg("Enter no more than %(most)s names.", most=MAX_CREATORS))
     if sum(map(len, names)) > MAX_TEXT:
@@ -78,10 +78,17 @@ def parse_co_owners(given: str) -> tuple[CoOwner, ...]:
 
     Commas are not separators: "Example Co., Ltd." is one name. 、 and slashes are, unless the cell uses "|".
     """
+    if is_blank(given):
+        return ()
+    if "|" not in given:
+        given = CO_OWNER_SEPARATOR.sub(lambda match: "\n" if match["separator"] else match[0], given)
     by_name: dict[str, CoOwner] = {}
-    for entry in _split_names(given):
-        owner = _parse_co_owner(entry)
-        by_name.setdefault(owner.name, owner)
+    for owner in map(_parse_co_owner, _split_names(given)):
+        first = by_name.setdefault(owner.name, owner)
+        if owner not in {first, CoOwner(owner.name)}:
+            if first != CoOwner(owner.name):
+                raise CellError(msg("“%(name)s” appears twice with different details.", name=owner.name[:80]))
+            by_name[owner.name] = owner
     if len(by_name) > MAX_CO_OWNERS:
         raise CellError(msg("Enter no more than %(most)s names.", most=MAX_CO_OWNERS))
     total = sum((owner.share for owner in by_name.values() if owner.share is not None), Fraction(0))
@@ -132,7 +139,7 @@ def _parse_other_title(entry: str) -> OtherTitle:
     title, annotations = _split_annotations(entry)
     type_, language = None, ""
     for word in annotations:
-        if fold_text(word) in _TITLE_TYPES:
+        if fold_text(word) in _TITLE_TYPES and not type_:
             type_ = _TITLE_TYPES[fold_text(word)]
         elif _is_language(word) and not language:
             language = word

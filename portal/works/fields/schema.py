@@ -16,10 +16,10 @@ from portal.table_imports.tables.headings import Exactness, HeadingMatch, Headin
 from portal.table_imports.tables.schema import TableField, TableSchema
 from portal.table_imports.tables.values.text import is_ditto, is_negation, is_placeholder
 from portal.works.fields import cell_parsers, cell_text, identifier_cells
-from portal.works.fields.cell_text import CellError
+from portal.works.fields.cell_text import CellError, is_blank
 from portal.works.fields.columns import IDENTIFIER_FIELDS, TITLE_FIELDS, WorkField, list_synonyms
 from portal.works.fields.identifiers import SCHEME_NAMES
-from portal.works.fields.split_names import iter_name_pairs, join_name
+from portal.works.fields.split_names import iter_name_pairs, join_names
 
 MAX_ROWS: Final = 100_000
 
@@ -255,8 +255,8 @@ class _WorksHeadingMatcher(HeadingMatcher):
         merged = dict(enumerate(columns))
         for _, family, given in iter_name_pairs(headings):
             del merged[given]
-            merged[family] = list(map(join_name, columns[family], columns[given], strict=False))
-        return list(merged.values())
+            merged[family] = list(map(join_names, columns[family], columns[given], strict=False))
+        return [["" if is_blank(text) else text for text in column] for column in merged.values()]
 
     def _holds_creators(self, heading: str, values: Sequence[str]) -> bool:
         matches = self._with_creators.match(_ORDINAL.sub("", heading))

@@ -162,19 +162,28 @@ class CoOwner:
         return f"{self.name} [{', '.join(annotations)}]" if annotations else self.name
 
 
+ROLE_WORD: Final = (
+    "原作|原案|原著|作画|漫画|監督|監修|監訳|脚本|作詞|作曲|編曲|編集|編纂|編輯|翻訳|校訂|校注|校閲|解説|講述|口述"
+    "|イラスト|共?[著編訳述撰]"
+)
+"""A pattern for the roles in Japanese credits."""
 CO_OWNER_SEPARATOR: Final = re.compile(
     r"[(（\[［【「『“][^)）\]］】」』”\n]{0,200}[)）\]］】」』”]"
-    r"|(?<!\\)(?P<separator>、|(?<![!-~Ａ-ｚ])[／/，]|[／/，](?![!-~Ａ-ｚ]))(?!\s*(?i:ltd|inc|llc)\b)"
+    r"|(?<!\\)(?P<separator>、|(?<![!-~Ａ-ｚ])[／/，]|[／/，](?![!-~Ａ-ｚ]))"
+    rf"(?!\s*(?:(?i:ltd|inc|llc)\b|(?:{ROLE_WORD}|写真|[作文絵画]){{1,3}}\b(?![:：])))"
 )
-"""Matches 、 or a slash between names as ``separator``, but not in brackets, in "A/S" or before "Ltd."."""
+"""Matches 、 or a slash between names as ``separator``.
+
+It does not match in brackets, in "A/S", or before "Ltd." or a role such as 著.
+"""
 
 
 def escape_cell_entries(some: Iterable[OtherTitle | CoOwner | str]) -> list[str]:
-    """Format titles or names for a cell, escaping the characters that would split them."""
+    """Format titles or names for a cell, escaping the characters that would split them or be unescaped."""
     entries = []
     for entry in some:
-        text = re.sub(r"([|;；])", r"\\\1", str(entry))
-        if not isinstance(entry, OtherTitle):
+        text = re.sub(r"[|;；]|(?<=\\)[、，／/]", r"\\\g<0>", str(entry))
+        if isinstance(entry, CoOwner):
             text = CO_OWNER_SEPARATOR.sub(
                 lambda match: f"\\{match[0]}" if match["separator"] else match[0], text
             )

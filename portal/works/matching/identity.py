@@ -16,7 +16,7 @@ from rapidfuzz.fuzz import ratio
 
 from portal.lib.title_keys import fold
 from portal.works.fields.identifiers import Identifier
-from portal.works.fields.work import WorkRow
+from portal.works.fields.work import ROLE_WORD, WorkRow
 from portal.works.matching.titles import normalize_titles, title_keys
 
 
@@ -182,13 +182,9 @@ _NAME_NOISE: Final = re.compile(
     r"[(\[【〔].*?[)\]】〕]|\d{3,4}\??-\d*|\b(?:jr|sr|ii|iii|dr|sir|ph\.? ?d|et al)\b\.?"
 )
 """Remarks, years of life and honorifics."""
-_ROLE_WORD: Final = (
-    "原作|原案|原著|作画|漫画|監督|監修|監訳|脚本|作詞|作曲|編曲|編集|編纂|編輯|翻訳|校訂|校注|校閲|解説|講述|口述"
-    "|イラスト|共?[著編訳述撰]"
-)
 _ROLE: Final = re.compile(
-    rf"(?<![^\s/;、,・])(?:{_ROLE_WORD}|写真|ほか|[作文絵画選校注閲等他]){{1,3}}者?(?: ?:|(?![^\s/;、,・]))"
-    rf"|(?<=\w\w)(?:ほか)?(?:{_ROLE_WORD}){{1,3}}(?!\w)"
+    rf"(?<![^\s/;、,・])(?:{ROLE_WORD}|写真|ほか|[作文絵画選校注閲等他]){{1,3}}者?(?: ?:|(?![^\s/;、,・]))"
+    rf"|(?<=\w\w)(?:ほか)?(?:{ROLE_WORD}){{1,3}}(?!\w)"
 )
 """A Japanese credit role, which also separates names."""
 _VARIANT_KANJI: Final = str.maketrans(

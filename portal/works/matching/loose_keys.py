@@ -10,10 +10,12 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.fields.work import ROLE_WORD, WorkKind, WorkRow
 
 _MAX_CREATORS: Final = 3
 _WORD: Final = re.compile(r"\w+")
+_NAME_END: Final = re.compile(rf"[／/](?:{ROLE_WORD}|写真|[作文絵画])+\b|[、，／]| / |(?<![ -~])/")
+"""What separates the names within one credit."""
 
 
 def add_loose_keys(keys: tuple[str, ...], creators: Sequence[str]) -> tuple[str, ...]:
@@ -21,7 +23,8 @@ def add_loose_keys(keys: tuple[str, ...], creators: Sequence[str]) -> tuple[str,
     for key in keys:
         if key.startswith("title:"):
             _, _, year, title = key.split(":", 3)
-            details = dict.fromkeys((year, *map(_normalize_name, creators[:_MAX_CREATORS])))
+            names = [name for credit in creators[:_MAX_CREATORS] for name in _NAME_END.split(credit) if name]
+            details = dict.fromkeys((year, *map(_normalize_name, names[:_MAX_CREATORS])))
             return (*keys, *[f"loose:{detail}:{title}" for detail in details if detail])
     return keys
 

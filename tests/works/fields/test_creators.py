@@ -29,7 +29,7 @@ def read(text, **options):
     [
         ('Title,Author(s)\nMist,"Doe, Jane; Salt & Pepper"', ("Doe, Jane", "Salt & Pepper")),
         ("Title,Author 1,Author 2,Illustrator\nMist,Ann Lee,N/A,AC/DC", ("Ann Lee", "AC/DC")),
-        ("曲名,作詞,作曲\n霧,青葉 花、森 一,森 一", ("青葉 花", "森 一")),
+        ("曲名,作詞,作曲\n霧,青葉 花；森 一,森 一", ("青葉 花", "森 一")),
         ("書名,著者名１,著者名（カナ）,ヨミ\n霧,青葉 花,アオバ ハナ,キリ", ("青葉 花",)),
         ("Title,Author,Artist,Writer\nMist,yes,1234,owner", ()),
         ("Title,About the author,Author ID\nMist,Lives by the sea,A12", ()),
