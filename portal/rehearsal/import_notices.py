@@ -10,8 +10,10 @@ from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, msg_
 from portal.drafting.finished_pdf import list_pdf_notices
 from portal.drafting.imports.parts import Part
 from portal.drafting.imports.service import describe_default_subject
+from portal.rehearsal.works_files import describe_answers
 from portal.table_imports.tables.choices import Question
 from portal.table_imports.tables.report import ImportReport
+from portal.works.formats.doubts import Doubts
 
 if TYPE_CHECKING:
     from portal.drafting.imports.reader import ImportedLetter
@@ -20,11 +22,12 @@ MAX_LISTED_ROWS: Final = 20
 """Number of warnings, and of skipped rows, that are listed for each file."""
 
 
-def describe_import(path: Path, report: ImportReport) -> list[LazyMessage]:
+def describe_import(path: Path, report: ImportReport, doubts: Doubts | None = None) -> list[LazyMessage]:
     """Return one line for each notice, question, warning and skipped row, then the row counts.
 
     A table with nothing to report but its header row gives no lines.
     """
+    doubts = doubts or Doubts()
     skipped = sorted(report.reported_skips, key=lambda row: row.line)
     warnings = [
         msg(
@@ -43,7 +46,8 @@ def describe_import(path: Path, report: ImportReport) -> list[LazyMessage]:
     ]
     lines = [
         *(notice.message for notice in report.notices),
-        *map(_describe_question, report.questions),
+        *map(_describe_question, (*report.questions, *doubts.columns)),
+        *describe_answers(doubts),
         *_add_remainder(warnings, len(report.warnings)),
         *_add_remainder(skips, len(skipped)),
     ]

@@ -31,6 +31,7 @@ from portal.lib.pdf.text.font_fallback import are_chars_printable, require_rende
 from portal.members.registry.logos import prepare_logo
 from portal.members.registry.spreadsheet import ParsedMembersFile, read_members_csv
 from portal.rehearsal.import_notices import describe_import, describe_letter, prefix_with_path
+from portal.rehearsal.works_files import read_unattended
 from portal.sending.drafts import build_default_title
 from portal.signoffs.quorum.rules import bind_members, parse_rule, parse_rule_file
 from portal.table_imports.spreadsheets.table import ReadError
@@ -373,14 +374,14 @@ def _read_works_lists(folder: Path, codes: list[str]) -> tuple[dict[str, ParsedL
     for code, path in lists.items():
         data = _read_bytes(path)
         try:
-            result = spreadsheet.read_works_file(data, uses_japanese=_USES_JAPANESE)
+            result = read_unattended(data, uses_japanese=_USES_JAPANESE)
         except ReadError as error:
             where = f"{path}, line {error.line}, column {error.column}" if error.line else str(path)
             problems.append(FieldError(where, error.sentence))
             continue
         if errors := _check_works_list(path, result):
             problems += [*errors, *_list_possible_causes(path, result.report)]
-        notices += describe_import(path, result.report)
+        notices += describe_import(path, result.report, result.doubts)
         parsed[code] = ParsedList(path, data, result)
     if problems:
         raise ValidationError(problems, msg("The works lists are invalid. The rehearsal was not run."))

@@ -39,6 +39,7 @@ from portal.members.registry.service import set_association
 from portal.members.seats.service import load_seat
 from portal.notifications import headers
 from portal.rehearsal import inputs
+from portal.rehearsal.works_files import read_unattended
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.answer import Answer, SignerEntry, SubmittedAnswer
 from portal.signoffs.answers.entry import build_own_entry
@@ -47,7 +48,7 @@ from portal.signoffs.countersigning import signatures
 from portal.signoffs.dto import ReceiptView
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.works.dto import SubmissionView
-from portal.works.formats.spreadsheet import ReadResult, read_works_file
+from portal.works.formats.spreadsheet import ReadResult
 from portal.works.lists.uploads import confirm_upload, save_upload
 from portal.works.published_lists.tasks import ListUpload, enqueue_check
 from portal.works.submissions.latest import get_latest_submission
@@ -288,7 +289,7 @@ def submit_works_file(
         member_id=member_id,
         file_name=file_name,
         data=data,
-        result=read_works_file(data) if result is None else result,
+        result=read_unattended(data) if result is None else result,
     )
     db.run(confirm_upload, act, campaign_id=campaign_id, member_id=member_id, shown=upload.id)
     return db.run(submit_list, act, campaign_id=campaign_id, member_id=member_id, consent="public")

@@ -14,6 +14,7 @@ from portal.table_imports.tables.report import ImportReport
 from portal.works.claim_rules import ClaimAnswer, ClaimResolution, ClaimRuling, MemberClaimStatus
 from portal.works.fields.columns import ColumnMapping, WorkField
 from portal.works.fields.work import WorkListing, WorkRow
+from portal.works.formats.doubts import Doubts
 from portal.works.formats.row_validation import RowProblem
 from portal.works.models import ListState
 
@@ -77,6 +78,7 @@ class UploadPreview:
     moved: bool
     report: ImportReport = field(default_factory=ImportReport)
     choices: ImportChoices = field(default_factory=ImportChoices)
+    doubts: Doubts = field(default_factory=Doubts)
 
     @property
     def remarks(self) -> tuple[RowProblem, ...]:

@@ -198,6 +198,18 @@ class MemberColumn(Base):
     )
 
 
+class SavedAnswer(Base):
+    """A company's answer about a doubtful line or column, reused for its next file."""
+
+    __tablename__ = "works_answer"
+
+    member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), primary_key=True)
+    key: Mapped[str] = mapped_column(
+        sa.String(32), primary_key=True, comment="from a digest of the line or column"
+    )
+    answer: Mapped[str] = mapped_column(sa.String(32), comment="see portal.works.formats.doubts")
+
+
 class DuplicateScan(Base):
     """Possible duplicates in a long list, found by a background task and rechecked when displayed."""
 

@@ -94,9 +94,9 @@ def make_read_upload_handler(files: TempFileStore) -> TaskHandler:
         upload_id = new_id()
         scope = {"campaign_id": payload["campaign_id"], "member_id": payload["member_id"]}
         data = files.get(payload["file"])
-        saved_columns = db.read(uploads.get_column_choices, act, member_id=scope["member_id"])
+        options = spreadsheet.import_options_from_json(payload["wanted"])
+        options = db.read(uploads.add_saved_choices, act, member_id=scope["member_id"], options=options)
         try:
-            options = spreadsheet.import_options_from_json(payload["wanted"], saved_columns)
             result, comparison = _read_and_stage(act, scope, data, options, upload_id, progress)
         except PortalError, TaskStopped:
             db.run(uploads.delete_staged_rows, act, upload_id=upload_id)
@@ -244,9 +244,11 @@ def enqueue_confirm_upload(
     also submits the list, unless it has invalid rows.
     """
     require_permission(act, Permission.works_upload, member_id=member_id)
-    upload = uploads.get_upload_preview(session, act, campaign_id=campaign_id, member_id=member_id).upload
+    preview = uploads.get_upload_preview(session, act, campaign_id=campaign_id, member_id=member_id)
+    upload = preview.upload
     if upload.rows <= spreadsheet.SMALL_ROWS:
         return None
+    preview.doubts.require_answers()
     return tasks.enqueue_task(
         session,
         act,

@@ -26,6 +26,8 @@ from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for
 from portal.signoffs.signed_works.listing_limits import find_reuse_limit
 from portal.works.dto import SubmissionView
 from portal.works.fields.work import WorkListing, WorkRow
+from portal.works.formats.doubts import Doubts
+from portal.works.lists.saved_answers import accept_answers
 from portal.works.lists.service import get_works_list
 from portal.works.submissions import reuse
 from portal.works.submissions.service import submit_list
@@ -152,11 +154,13 @@ def provide_list(
     campaign_id: str,
     member_id: str,
     rows: Iterable[WorkRow] = (),
+    doubts: Doubts | None = None,
     earlier_id: str = "",
 ) -> SubmissionView:
     """Submit, as staff, *rows* or the earlier list *earlier_id*. Only a later signature puts it in a letter.
 
-    Raises `Conflict` if the company has a list of its own, does not take part or can no longer sign.
+    Raises `Conflict` if the company has a list of its own, does not take part or can no longer sign, or
+    if one of the *doubts* about the rows has no answer that staff can give.
     """
     require_permission(act, Permission.works_accept)
     campaigns.lock_campaign(session, campaign_id)
@@ -166,6 +170,7 @@ def provide_list(
         raise Conflict(
             msg("A list cannot be added, because signing has closed or the company is not taking part.")
         )
+    accept_answers(session, act, member_id, doubts or Doubts(), by_staff=True)
     # A first list has no limit of its own, so that the signer's listing choice decides.
     current = get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
     limit = current.consent if current.submission else WorkListing.public

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import csv
-import io
 from collections import Counter
+from dataclasses import replace
 
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
@@ -26,6 +25,7 @@ from portal.signoffs.signed_works.signing_list import PastedTableError, parse_ti
 from portal.signoffs.views.answers import keep_answer
 from portal.signoffs.views.base import bp
 from portal.table_imports.spreadsheets.table import MAX_BYTES, ReadError
+from portal.table_imports.tables.choices import ImportChoices
 from portal.web import imports
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -36,9 +36,11 @@ from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.fields.work import WorkListing, get_listing_labels
 from portal.works.formats import spreadsheet
 from portal.works.forms import WorksFileForm
+from portal.works.lists.saved_answers import load_answers
 from portal.works.lists.signed import require_list_unlocked
 from portal.works.submissions.reuse import compare_provided_file, has_own_list
 from portal.works.views.base import render_page
+from portal.works.views.line_questions import has_changed_preview, has_line_answers, read_line_answers
 
 bp.add_app_template_global(listing_limits.count_listed_works)
 
@@ -120,10 +122,11 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
             digest = files.put(form.file.data.read(MAX_BYTES + 1))
             form.file.data.close()
         if digest:
-            result = db.fetch(compare_provided_file, campaign_id, member_id, _read_file(form, files, digest))
+            result = _read_file(form, files, digest, campaign_id, member_id)
         is_ready = result and not result.left_out and not form.problems and request.form.get("do") == "submit"
-        if imports.has_changed_settings(request.form, WORKS_SCHEMA):
-            flash_message(imports.SETTINGS_CHANGED)
+        if has_changed_preview():
+            if is_ready:
+                flash_message(imports.SETTINGS_CHANGED)
         elif earlier_id or is_ready:
             db.run(
                 earlier_lists.provide_list,
@@ -131,6 +134,7 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
                 campaign_id=campaign_id,
                 member_id=member_id,
                 rows=result.rows if result else (),
+                doubts=result.doubts if result else None,
                 earlier_id=earlier_id,
             )
             if result:
@@ -161,22 +165,30 @@ def _convert_titles(text: str) -> bytes:
         rows = parse_titles(text)
     except PastedTableError:
         return text.encode()
-    output = io.StringIO()
-    csv.writer(output, quoting=csv.QUOTE_ALL).writerows([["Title"], *([row.title] for row in rows)])
-    return output.getvalue().encode("utf-8-sig")
+    return spreadsheet.write_title_table(row.title for row in rows)
 
 
-def _read_file(form: Form, files: FileStore, digest: str) -> spreadsheet.ReadResult:
+def _read_file(
+    form: Form, files: FileStore, digest: str, campaign_id: str, member_id: str
+) -> spreadsheet.ReadResult:
     """Read the stored file with the posted settings or, if they are invalid, with the previous ones."""
     try:
         data = files.get(digest)
     except (NotFound, ValueError) as error:
         raise ReadError(msg("The file is no longer available. Upload it again.")) from error
-    choices = imports.read_import_choices({}, WORKS_SCHEMA, state=request.form.get(imports.STATE_FIELD, ""))
+
+    def read(choices: ImportChoices) -> spreadsheet.ReadResult:
+        options = spreadsheet.WorksImportOptions.from_choices(choices)
+        result = spreadsheet.read_works_file(
+            data,
+            wanted=replace(options, saved_answers=db.fetch(load_answers, member_id)),
+            uses_japanese=db.fetch(association_uses_japanese),
+        )
+        return db.fetch(compare_provided_file, campaign_id, member_id, result)
+
+    choices = shown = imports.read_previous_choices(request.form, WORKS_SCHEMA)
     with form.catch_errors(ValidationError, inline=False):
         choices = imports.read_import_choices(request.form, WORKS_SCHEMA)
-    return spreadsheet.read_works_file(
-        data,
-        wanted=spreadsheet.WorksImportOptions.from_choices(choices),
-        uses_japanese=db.fetch(association_uses_japanese),
-    )
+        if has_line_answers():
+            choices = read_line_answers(choices, read(shown).doubts, by_staff=True)
+    return read(choices)

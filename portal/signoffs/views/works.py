@@ -27,11 +27,10 @@ from portal.signoffs.views.base import bp
 from portal.table_imports.spreadsheets.table import MAX_BYTES, ReadError
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.imports import flash_encoding, has_changed_settings
+from portal.web.imports import flash_encoding
 from portal.web.parameters import get_upload_name
 from portal.web.responses import flash_and_redirect
 from portal.works.dto import ListView, SubmissionView
-from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.formats.spreadsheet import is_small_file
 from portal.works.forms import ConfirmUploadForm, WorksFileForm
 from portal.works.lists.service import get_works_list
@@ -39,6 +38,7 @@ from portal.works.lists.signed import require_list_unlocked
 from portal.works.lists.uploads import confirm_upload, get_upload_preview
 from portal.works.submissions.removal import is_covered
 from portal.works.views.base import member_scope, redirect_to_task
+from portal.works.views.line_questions import has_changed_preview
 from portal.works.views.uploads import apply_changed_settings, start_import
 
 
@@ -162,7 +162,8 @@ def _import_if_certain(campaign_id: str) -> bool:
     has_doubts = (
         report.guessed or report.has_doubts or report.questions or report.warnings or preview.repeated
     )
-    if report.failed or has_doubts or not is_complete or db.read(get_works_list, act, **scope).version:
+    is_unsettled = report.failed or preview.doubts.is_open
+    if is_unsettled or has_doubts or not is_complete or db.read(get_works_list, act, **scope).version:
         return False
     db.run(confirm_upload, act, **scope, shown=preview.upload.id)
     flash_encoding(report)
@@ -184,7 +185,7 @@ def confirm_works(round_id: str | None = None, letter_id: str | None = None) -> 
         return _explain_closed(stage)
     if stage.round:
         keep_answer(stage.round.id, answer)
-    if has_changed_settings(request.form, WORKS_SCHEMA):
+    if has_changed_preview():
         return apply_changed_settings(stage.campaign_id)
     if signed_id:
         answer.require_step_up_method()

@@ -77,6 +77,8 @@ class MappedTable:
     missing: tuple[Sequence[str], ...]
     layout: ImportReport
     marked: MappedTable | None = None
+    notes: frozenset[int] = frozenset()
+    """The lines that look like notes, if the schema keeps them."""
 
     def heading(self, key: str) -> str:
         """Return the headings of a field's columns as written in the file, or "" if it has none."""
@@ -197,7 +199,15 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
             layout,
         )
     return MappedTable(
-        schema, cells, lines, _find_long_rows(grid, runs), _map_links(grid, runs), missing, layout, marked
+        schema,
+        cells,
+        lines,
+        _find_long_rows(grid, runs),
+        _map_links(grid, runs),
+        missing,
+        layout,
+        marked,
+        selection.notes,
     )
 
 

@@ -15,9 +15,10 @@ from portal.table_imports.tables.choices import Question
 from portal.table_imports.tables.header import count_texts
 from portal.table_imports.tables.headings import HeadingMatcher
 from portal.table_imports.tables.report import HEADER_ROW, SkippedRow
-from portal.table_imports.tables.skipped_rows import ROW_NUMBER, find_non_data_rows
+from portal.table_imports.tables.skipped_rows import ROW_NUMBER, ZEROS, find_non_data_rows
 from portal.table_imports.tables.values.text import is_ditto
 
+CAPTION: Final = msg("Above the header row")
 _OPTIONS: Final = (("include", msg("Import these rows")), ("skip", msg("Skip these rows")))
 _MAX_LISTED_LINES: Final = 10
 _MAX_TEXT_LENGTH: Final = 120
@@ -27,7 +28,8 @@ class RowSelection:
     """The rows to skip, with their reasons by grid index, and the notices and questions about them.
 
     ``marked`` has the indexes of those that are skipped because they are hidden or crossed out, and
-    ``duplicates`` of those that are skipped because they repeat a row.
+    ``duplicates`` of those that are skipped because they repeat a row. ``notes`` has the lines that look like
+    notes, for a schema that keeps them.
     """
 
     def __init__(
@@ -36,6 +38,7 @@ class RowSelection:
         self.reasons: dict[int, LazyMessage] = {}
         self.notices: list[Notice] = []
         self.questions: list[Question] = []
+        self.notes: frozenset[int] = frozenset()
         self._grid, self._answers = grid, answers
         self._skip_headers(blocks)
         self._skip_non_data(blocks, matcher)
@@ -56,7 +59,7 @@ class RowSelection:
     def _skip_headers(self, blocks: Sequence[Block]) -> None:
         header = blocks[0].header
         captions = [i for above, block in pairwise(blocks) for i in range(above.rows.stop, block.header)]
-        self.reasons.update(dict.fromkeys([*range(header), *captions], msg("Above the header row")))
+        self.reasons.update(dict.fromkeys([*range(header), *captions], CAPTION))
         self.reasons.update({block.header: msg("Repeated header row") for block in blocks[1:]})
         if header >= 0:
             self.reasons[header] = HEADER_ROW
@@ -92,6 +95,11 @@ class RowSelection:
 
     def _skip_non_data(self, blocks: Sequence[Block], matcher: HeadingMatcher) -> None:
         non_data = find_non_data_rows(self._grid, blocks, matcher)
+        if matcher.schema.keeps_notes:
+            empty = {index: why for index, why in non_data.reasons.items() if why in (ROW_NUMBER, ZEROS)}
+            self.reasons.update(empty)
+            self.notes = frozenset(self._grid.lines[i] for i in (*non_data.reasons, *non_data.doubtful))
+            return
         notes = {index: reason for index, reason in non_data.reasons.items() if reason is not ROW_NUMBER}
         self.reasons.update(
             {index: reason for index, reason in non_data.reasons.items() if index not in notes}

@@ -44,6 +44,7 @@ class TableSchema:
     ``default_order`` gives the fields by position for a table without a header, if there is such a rule.
     ``matcher`` replaces `HeadingMatcher` for a type whose headings need more than synonyms.
     With ``skips_duplicates``, a row that equals an earlier one in every column is skipped by default.
+    With ``keeps_notes``, rows that look like notes or totals are read, and the caller asks about them.
     """
 
     name: str
@@ -54,3 +55,4 @@ class TableSchema:
     default_order: Sequence[str] = ()
     matcher: type[HeadingMatcher] | None = None
     skips_duplicates: bool = False
+    keeps_notes: bool = False

@@ -31,15 +31,17 @@ def report_to_json(report: ImportReport) -> dict[str, Any]:
         "skipped": [[row.line, row.reason.as_json(), row.text] for row in report.skipped],
         "warnings": [[issue.line, issue.column, issue.message.as_json()] for issue in report.warnings],
         "notices": [notice.as_json() for notice in report.notices],
-        "questions": [
-            {
-                "key": question.key,
-                "prompt": question.prompt.as_json(),
-                "options": [[value, label.as_json()] for value, label in question.options],
-                "answer": question.answer,
-            }
-            for question in report.questions
-        ],
+        "questions": list(map(question_to_json, report.questions)),
+    }
+
+
+def question_to_json(question: Question) -> dict[str, Any]:
+    """Serialize a question for storage. `question_from_json` is the inverse."""
+    return {
+        "key": question.key,
+        "prompt": question.prompt.as_json(),
+        "options": [[value, label.as_json()] for value, label in question.options],
+        "answer": question.answer,
     }
 
 
@@ -65,16 +67,14 @@ def report_from_json(value: Mapping[str, Any]) -> ImportReport:
             CellIssue(line, column, message_from_json(message)) for line, column, message in value["warnings"]
         ),
         notices=tuple(notice_from_json(notice) for notice in value["notices"]),
-        questions=tuple(
-            Question(
-                question["key"],
-                message_from_json(question["prompt"]),
-                tuple((option, message_from_json(label)) for option, label in question["options"]),
-                question["answer"],
-            )
-            for question in value["questions"]
-        ),
+        questions=tuple(map(question_from_json, value["questions"])),
     )
+
+
+def question_from_json(value: Mapping[str, Any]) -> Question:
+    """Deserialize the output of `question_to_json`."""
+    options = tuple((option, message_from_json(label)) for option, label in value["options"])
+    return Question(value["key"], message_from_json(value["prompt"]), options, value["answer"])
 
 
 def choices_to_json(choices: ImportChoices) -> dict[str, Any]:

@@ -65,6 +65,8 @@ class WorkField(StrEnum):
 
 
 TITLE_FIELDS: Final = (WorkField.title_main, WorkField.title_ja, WorkField.title_en)
+TITLE_DITTOS: Final = frozenset({"〃", "同上", "仝"})
+"""The ditto marks of a title column. "Ditto" can be a real title, so only the signs count."""
 IDENTIFIER_FIELDS: Final = frozenset({WorkField.identifiers, *map(WorkField, IdentifierScheme)})
 
 COLUMN_HEADERS: Final[Mapping[WorkField, tuple[str, str]]] = {

@@ -317,4 +317,5 @@ WORKS_SCHEMA: Final = TableSchema(
     max_bytes=MAX_BYTES,
     matcher=_WorksHeadingMatcher,
     skips_duplicates=True,
+    keeps_notes=True,
 )

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final
@@ -18,7 +18,6 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.normalization import fold_text
 from portal.table_imports.spreadsheets.notices import Notice
 from portal.table_imports.tables.choices import ImportChoices, Question
-from portal.table_imports.tables.headings import normalize_header
 from portal.table_imports.tables.reader import MappedTable
 from portal.table_imports.tables.values.dates import DateOrder, infer_date_style
 from portal.table_imports.tables.values.text import is_ditto, is_negation, is_placeholder
@@ -27,13 +26,13 @@ from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import (
     COLUMN_HEADERS,
     IDENTIFIER_FIELDS,
+    TITLE_DITTOS,
     TITLE_FIELDS,
     WorkField,
-    load_synonyms,
 )
 from portal.works.fields.identifiers import Identifier
 from portal.works.fields.work import KIND_LABELS, LISTING_LABELS, RIGHT_LABELS, ROLE_LABELS, WorkListing
-from portal.works.formats.confidential_remarks import HeadingMeaning, classify_heading, says_confidential
+from portal.works.formats.listing_columns import is_negated
 from portal.works.matching.identity import is_filler
 
 MAX_QUESTIONS_PER_COLUMN: Final = 12
@@ -52,9 +51,6 @@ _FREE_TEXT_FIELDS: Final = (
     WorkField.notice,
     WorkField.reservation,
 )
-_CLEAR_HEADINGS: Final = frozenset(load_synonyms("columns"))
-_VAGUE_HEADINGS: Final = frozenset(load_synonyms("weak_columns"))
-_NEGATED_HEADINGS: Final = frozenset(load_synonyms("negated_columns"))
 
 _DATE_ORDER_LABELS: Final = {
     DateOrder.day_first: msg("Day, month, year"),
@@ -96,64 +92,22 @@ def resolve_columns(table: MappedTable, choices: ImportChoices) -> ResolvedColum
     return _ColumnResolver(table, choices).resolve()
 
 
-def restrict_listings(resolved: ResolvedColumns, found: Iterable[tuple[int, WorkListing, str, str]]) -> None:
-    """Narrow the listings to those *found* in other columns, so that the narrowest one counts.
-
-    *found* holds (row index, listing, heading, cell text).
-    """
-    column, order = WorkField.consent, list(WorkListing)
+def withhold_lines(resolved: ResolvedColumns, table: MappedTable, lines: Collection[int]) -> None:
+    """Withhold the works on *lines*. Nothing changes for the others."""
+    if not lines:
+        return
+    column = WorkField.consent
     if column not in resolved.cells:
-        return
-    cells = list(resolved.cells[column])
-    for index, listing, heading, text in found:
-        current = _try_parse(column, cell_parsers.parse_listing, cells[index])
-        if not isinstance(current, WorkListing) or order.index(listing) > order.index(current):
-            cells[index] = listing.value
-            message = msg(
-                "The listing option was set to “%(listing)s” because column “%(column)s” contains "
-                "“%(text)s”.",
-                column=heading,
-                text=text[:80],
-                listing=LISTING_LABELS[listing],
-            )
-            resolved.warnings.append((index, column, message))
-    resolved.cells[column] = cells
-    resolved.ignored = [cell for cell in resolved.ignored if cell[1] is not column or not cells[cell[0]]]
-
-
-def withhold_confidential_rows(
-    resolved: ResolvedColumns, marks: Mapping[int, tuple[str, str]], choices: ImportChoices
-) -> None:
-    """Withhold the marked rows that have no listing of their own, unless the user answers no.
-
-    *marks* holds (heading, cell text) by row index.
-    """
-    column, listings = WorkField.consent, resolved.cells.get(WorkField.consent)
-    found = [
-        (index, WorkListing.withheld, heading, text)
-        for index, (heading, text) in sorted(marks.items())
-        if listings is None or not listings[index].strip()
-    ]
-    if not found:
-        return
-    _index, _listing, heading, text = found[0]
-    prompt = msg_plural(
-        "Withhold %(n)s work that the file marks as confidential (“%(text)s”)?",
-        "Withhold %(n)s works that the file marks as confidential (such as “%(text)s”)?",
-        len(found),
-        text=(text if says_confidential(text) else f"{heading}: {text}")[:80],
-    )
-    key = "confidential-rows"
-    answer = "no" if choices.answers.get(key) == "no" else "yes"
-    resolved.questions.append(Question(key, prompt, (("yes", msg("Yes")), ("no", msg("No"))), answer))
-    if answer == "no":
-        return
-    if listings is None:
         # The file says nothing about the other rows, so works that are already listed keep their listings.
-        count = len(next(iter(resolved.cells.values())))
-        resolved.cells[column] = [""] * count
-        resolved.ignored += [(index, column) for index in range(count)]
-    restrict_listings(resolved, found)
+        resolved.cells[column] = [""] * len(table.lines)
+        resolved.ignored += [(index, column) for index in range(len(table.lines))]
+    cells = zip(table.lines, resolved.cells[column], strict=True)
+    resolved.cells[column] = [WorkListing.withheld.value if line in lines else text for line, text in cells]
+    resolved.ignored = [
+        (index, key)
+        for index, key in resolved.ignored
+        if key is not column or table.lines[index] not in lines
+    ]
 
 
 class _ColumnResolver:
@@ -279,8 +233,7 @@ class _ColumnResolver:
 
     def _fill_dittos(self, column: WorkField) -> None:
         if column in TITLE_FIELDS or column in {WorkField.romanised, WorkField.other_titles}:
-            # "Ditto" can be a real title, so only the signs count.
-            dittos = {"〃", "同上", "仝"}.intersection(self.cells[column])
+            dittos = set(TITLE_DITTOS.intersection(self.cells[column]))
         else:
             dittos = self._find_marks(column, is_ditto)
         if not dittos:
@@ -417,8 +370,6 @@ class _ColumnResolver:
 
     def _resolve_consent(self) -> None:
         column = WorkField.consent
-        heading = self._heading(column)
-        names = {normalize_header(part) for part in (heading, re.split(r"[(（\[【\n]", heading)[0])}
         listings = {
             text: _try_parse(column, cell_parsers.parse_listing, text)
             for text in dict.fromkeys(self.cells[column])
@@ -426,14 +377,11 @@ class _ColumnResolver:
         }
         # Under a heading such as "Confidential", "yes" and "no" may be reversed. The heading is not known
         # here if only a later header row has the column.
-        is_negated = column not in self.table.layout.fields or not names.isdisjoint(_NEGATED_HEADINGS)
-        if names.isdisjoint(_CLEAR_HEADINGS):
-            is_negated |= classify_heading(heading) not in {None, HeadingMeaning.permission}
-        is_chosen = (
-            self.choices.columns is not None or normalize_header(heading) in self.choices.saved_columns
-        )
+        is_reversible = column not in self.table.layout.fields or is_negated(self._heading(column))
         unclear = [
-            text for text, listing in listings.items() if is_negated or not isinstance(listing, WorkListing)
+            text
+            for text, listing in listings.items()
+            if is_reversible or not isinstance(listing, WorkListing)
         ]
         answers = self._ask_about_words(column, unclear, LISTING_LABELS)
         undecided = {
@@ -446,15 +394,6 @@ class _ColumnResolver:
             if text not in answers
         }
         self._warn(column, undecided)
-        public = {text for text, listing in listings.items() if listing is WorkListing.public}
-        is_vague = not names.isdisjoint(_VAGUE_HEADINGS) and names.isdisjoint(_CLEAR_HEADINGS)
-        if public and is_vague and not is_chosen:
-            # 公開 under 状態 may only mean that the work has been released.
-            prompt = msg(
-                "Does the column “%(column)s” show which works may be listed publicly?", column=heading
-            )
-            if self._ask("listing-column", prompt, {"yes": msg("Yes"), "no": msg("No")}) != "yes":
-                self._ignore(column, public)
         self._replace(column, dict.fromkeys(undecided, WorkListing.withheld.value) | answers)
 
 

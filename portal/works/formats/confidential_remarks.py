@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from enum import Enum, auto
 from typing import Final
 
 _STEMS: Final = (
@@ -64,40 +63,3 @@ def says_confidential(text: str) -> bool:
     """Return True if any part of a remark, in English or Japanese, says that the work must not be listed."""
     folded = re.sub(r"[ \t]+", " ", unicodedata.normalize("NFKC", text).lower().strip())
     return _STATEMENT.search(folded) is not None
-
-
-class HeadingMeaning(Enum):
-    """What "yes" means under a heading about listing."""
-
-    permission = auto()  # OK to publish, Embargo lifted
-    prohibition = auto()  # Do not disclose
-    secrecy = auto()  # Under NDA
-    unclear = auto()  # Public or confidential
-
-
-_PERMISSION: Final = re.compile(r"掲載|公開|公表|\blist|\bpublic(?:ly)?\b|\bpublish\b|disclos")
-_SECRECY: Final = re.compile(r"秘|機密|confiden|vertraulich|secret\b|embargo|\bnda\b")
-_NEGATION: Final = re.compile(
-    r"\b(?:not?|non|never|cannot)\b|n['’]t|undisclos|nondisclos|exclu[ds]|hid(?:e|den)|omit|restrict|withh"
-    r"|private|prohibit|forbid|block|opt.?out|remove|lifted|expired|[非不未]|ない|禁止|除外|制限|停止|拒否|解除|(?<![a-z])ng\b"
-)
-_NOT_SECRET: Final = re.compile(r"^(?:not?|non)\b|^非|(?:lifted|expired|解除済?み?)\W*$")
-_ALTERNATIVES: Final = re.compile(r"/|\bor\b|=")
-_YES_OR_NO: Final = re.compile(r"\by(?:es)? ?(?:/|or) ?no?\b|可[/・]?不可")
-_OTHER_SUBJECT: Final = re.compile(r"public.domain|list.price|(?:劇場|日本|海外)未?公開|掲載[誌紙]")
-
-
-def classify_heading(heading: str) -> HeadingMeaning | None:
-    """Return what "yes" means under *heading*, or None if it is not about listing."""
-    text = _YES_OR_NO.sub("", unicodedata.normalize("NFKC", heading).lower().replace("_", " "))
-    text = _OTHER_SUBJECT.sub("", text)
-    permits, is_secret, negations = _PERMISSION.search(text), _SECRECY.search(text), _NEGATION.findall(text)
-    if not (permits or is_secret):
-        return None
-    if len(negations) > 1 or (permits and is_secret) or (negations and _ALTERNATIVES.search(text)):
-        return HeadingMeaning.unclear
-    if permits:
-        return HeadingMeaning.prohibition if negations else HeadingMeaning.permission
-    if not negations:
-        return HeadingMeaning.secrecy
-    return HeadingMeaning.permission if _NOT_SECRET.search(text) else HeadingMeaning.unclear

@@ -43,12 +43,14 @@ from portal.works import remarks
 from portal.works.dto import UploadPreview, UploadView
 from portal.works.fields.columns import TITLE_FIELDS, ColumnMapping, WorkField
 from portal.works.fields.validation import WorkColumns
+from portal.works.formats.doubts import Doubts, doubts_from_json
 from portal.works.formats.progress import RowProgressCallback, ignore_progress
 from portal.works.formats.row_validation import RowProblem
-from portal.works.formats.spreadsheet import ReadResult
+from portal.works.formats.spreadsheet import ReadResult, WorksImportOptions
 from portal.works.lists import undo
 from portal.works.lists.earlier_restrictions import carry_restrictions
 from portal.works.lists.marked_rows import keep_marked_works
+from portal.works.lists.saved_answers import accept_answers, load_answers
 from portal.works.lists.service import (
     count_rows,
     find_list,
@@ -84,14 +86,16 @@ class UploadComparison:
     """A file's rows compared with the list at ``version``: existing works, and repeats in the file.
 
     ``gone`` counts the listed works that are missing from the file. ``repeated`` is as in `UploadPreview`.
-    ``report`` is the file's, with the comparison's notices.
+    ``report`` is the file's, with the comparison's notices, and ``doubts`` are those that earlier
+    restrictions leave.
     """
 
     pairs: ImportMatches
     gone: int
     version: int
     repeated: tuple[tuple[int, int], ...]
-    report: ImportReport | None = None
+    report: ImportReport
+    doubts: Doubts
 
 
 @pause_gc()
@@ -110,7 +114,7 @@ def compare_upload(
     numbers, existing = (
         load_draft_works(session, row.id) if row is not None else ((), WorkColumns.from_rows(()))
     )
-    result = carry_restrictions(session, campaign_id, member_id, result)
+    result = carry_restrictions(session, campaign_id, member_id, result).settle_doubts()
     result = keep_marked_works(existing, result, row.consent if row is not None else None)
     rows = result.rows
     told(0, len(rows))
@@ -123,6 +127,7 @@ def compare_upload(
         row.version if row is not None else 0,
         tuple((lines[first], lines[second]) for first, second in repeated),
         _omit_needless_ownership_notice(session, member_id, result),
+        result.doubts,
     )
 
 
@@ -237,6 +242,7 @@ def get_upload_preview(
         row.version != upload.version,
         _load_report(upload, content),
         choices_from_json(content.get("choices", {})),
+        _load_doubts(content),
     )
 
 
@@ -248,14 +254,19 @@ def get_upload_file(
     return to_upload_view(upload), upload.file
 
 
-# --- Saved column choices ---
+# --- Saved choices ---
 
 
-def get_column_choices(session: Session, act: Actor, *, member_id: str) -> Mapping[str, WorkField | None]:
-    """Return the member's saved column choices, keyed by `build_saved_key`."""
+def add_saved_choices(
+    session: Session, act: Actor, *, member_id: str, options: WorksImportOptions
+) -> WorksImportOptions:
+    """Return *options* with the member's saved answers, and its column choices keyed by `build_saved_key`."""
     require_permission(act, Permission.works_upload, member_id=member_id)
     rows = session.scalars(sa.select(MemberColumn).where(MemberColumn.member_id == member_id))
-    return {row.name: WorkField(row.holds) if row.holds else None for row in rows}
+    columns = {row.name: WorkField(row.holds) if row.holds else None for row in rows}
+    return replace(
+        options, remembered={**columns, **options.remembered}, saved_answers=load_answers(session, member_id)
+    )
 
 
 def save_column_choices(
@@ -286,7 +297,7 @@ def confirm_upload(
     and unchanged rows are not counted. Invalid rows are stored to be fixed.
 
     *shown* is the ID of the previewed upload. Raise `StaleDataError` if the file was read again or the list
-    has changed since.
+    has changed since, and `Conflict` if a question about a doubtful line or column has no answer.
     """
     require_permission(act, Permission.works_upload, member_id=member_id)
     row = open_list_for_editing(session, act, campaign_id, member_id)
@@ -301,6 +312,7 @@ def confirm_upload(
             )
         )
     content = _unpack_content(upload)
+    accept_answers(session, act, member_id, _load_doubts(content))
     require_list_capacity(session, row, content["new"] if add else upload.rows, add=add)
     offset = max_row_number(session, row.id) if add else 0
     staged = StagedWork.__table__.columns
@@ -453,7 +465,8 @@ def _pack_content(result: ReadResult, comparison: UploadComparison) -> bytes:
         "sheets": result.sheets,
         "top": result.top,
         "choices": choices_to_json(replace(result.options, remembered={}).as_choices()),
-        "report": report_to_json(comparison.report or result.report),
+        "report": report_to_json(comparison.report),
+        "doubts": comparison.doubts.as_json(),
         "repeated": comparison.repeated,
         "new": comparison.pairs.new_count,
         "changed": comparison.pairs.changed,
@@ -465,6 +478,11 @@ def _pack_content(result: ReadResult, comparison: UploadComparison) -> bytes:
 def _unpack_content(upload: Upload) -> dict[str, Any]:
     content: dict[str, Any] = json.loads(zlib.decompress(upload.content))
     return content
+
+
+def _load_doubts(content: Mapping[str, Any]) -> Doubts:
+    """Return the stored questions. An upload from before version 3.0 has none."""
+    return doubts_from_json(content["doubts"]) if "doubts" in content else Doubts()
 
 
 def _load_report(upload: Upload, content: Mapping[str, Any]) -> ImportReport:

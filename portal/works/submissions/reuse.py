@@ -115,7 +115,7 @@ def compare_provided_file(
     session: Session, campaign_id: str, member_id: str, result: ReadResult
 ) -> ReadResult:
     """Complete a file from staff with earlier restrictions, and the works that its hidden rows match."""
-    result = carry_restrictions(session, campaign_id, member_id, result)
+    result = carry_restrictions(session, campaign_id, member_id, result).settle_doubts()
     row = lists.read_list(session, campaign_id, member_id)
     if row is None or has_own_list(session, campaign_id, member_id):
         return result

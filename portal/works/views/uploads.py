@@ -26,7 +26,6 @@ from portal.web.imports import (
     SETTINGS_CHANGED,
     ImportPreview,
     get_chosen_columns,
-    has_changed_settings,
     read_import_choices,
 )
 from portal.web.installation import current_temp_files
@@ -45,6 +44,7 @@ from portal.works.forms import ConfirmUploadForm, PasteForm, UploadForm
 from portal.works.lists import uploads
 from portal.works.lists.service import get_works_list
 from portal.works.views.base import bp, is_for_statement, member_scope, redirect_to_task, render_page
+from portal.works.views.line_questions import has_changed_preview, read_line_answers
 from portal.works.views.lists import redirect_to_list_with_undo, render_list_page
 
 MAX_PREVIEW_ERRORS: Final = 50
@@ -104,10 +104,9 @@ def start_import(
                 allow_submitted=allow_submitted,
             )
         )
-    saved_columns = db.read(uploads.get_column_choices, act, member_id=scope["member_id"])
     result = spreadsheet.read_works_file(
         data,
-        wanted=replace(options, remembered=saved_columns),
+        wanted=db.read(uploads.add_saved_choices, act, member_id=scope["member_id"], options=options),
         uses_japanese=db.fetch(association_uses_japanese),
     )
     # Compare before the transaction, so as not to block other writers.
@@ -183,6 +182,7 @@ def read_again(campaign_id: str) -> ResponseReturnValue:
     state = _build_import_preview(upload_preview).state
     try:
         choices = read_import_choices(request.form, WORKS_SCHEMA, state=state)
+        choices = read_line_answers(choices, upload_preview.doubts)
     except ValidationError as error:
         return _render_preview(act, campaign_id, error.problems)
     column_choices = {
@@ -219,12 +219,12 @@ def _reread_upload(
         return redirect_to_task(
             db.run(with_columns, act, tasks.enqueue_read_upload, given=upload.file_digest, wanted=options)
         )
-    saved_columns = dict(db.read(uploads.get_column_choices, act, member_id=scope["member_id"]))
-    saved_columns |= {build_saved_key(name, header): column for name, column in column_choices.items()}
+    chosen = {build_saved_key(name, header): column for name, column in column_choices.items()}
+    options = replace(options, remembered=chosen)
     try:
         result = spreadsheet.read_works_file(
             data,
-            wanted=replace(options, remembered=saved_columns),
+            wanted=db.read(uploads.add_saved_choices, act, member_id=scope["member_id"], options=options),
             uses_japanese=db.fetch(association_uses_japanese),
         )
     except ReadError as error:
@@ -274,7 +274,7 @@ def confirm(campaign_id: str) -> ResponseReturnValue:
         )
     if not form.validate_on_submit() or action not in {"replace", "add"}:
         return _redirect_to_preview(campaign_id)
-    if has_changed_settings(request.form, WORKS_SCHEMA):
+    if has_changed_preview():
         return apply_changed_settings(campaign_id)
     upload_id, add = form.shown.data, action == "add"
     if (task_id := db.run(tasks.enqueue_confirm_upload, act, **scope, shown=upload_id, add=add)) is not None:

@@ -200,7 +200,7 @@ def test_listing_column_of_a_later_table_updates_only_its_rows():
 
 def test_import_option_answers_round_trip_through_json():
     options = WorksImportOptions(answers={"share-unit": "percent"})
-    assert import_options_from_json(options.as_json(), {}) == options
+    assert import_options_from_json(options.as_json()) == options
 
 
 def test_header_is_detected_and_columns_without_one_are_guessed():
