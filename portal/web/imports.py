@@ -68,7 +68,7 @@ class ImportPreview:
         previewed = ImportChoices(
             report.file,
             report.header_row,
-            dict(enumerate(report.fields)),
+            {index: key for index, key in enumerate(report.fields) if index not in report.hidden_columns},
             answers={question.key: question.answer for question in report.questions},
         )
         user_choices = replace(self.choices, saved_columns={})
@@ -221,8 +221,12 @@ def get_chosen_columns(report: ImportReport, choices: ImportChoices) -> dict[str
     """
     columns: dict[str, str | None] = {}
     for position, heading in enumerate(report.headings):
-        if heading and choices.columns and position in choices.columns:
-            columns[heading] = columns.get(heading) or choices.columns[position]
+        if (
+            heading
+            and position not in report.hidden_columns
+            and position in (chosen := choices.columns or {})
+        ):
+            columns[heading] = columns.get(heading) or chosen[position]
     return columns
 
 

@@ -23,7 +23,7 @@ from portal.works.lists.uploads import compare_upload, confirm_upload, save_uplo
 from portal.works.submissions.reuse import compare_provided_file, submit_for_member
 from portal.works.submissions.service import submit_list
 from tests.signoffs.scenario import build_scenario
-from tests.support.marked_sheets import build_marked_sheet
+from tests.support.marked_sheets import build_hidden_columns, build_marked_sheet
 from tests.support.member_import import import_members
 from tests.support.tiers import SOAK
 
@@ -307,3 +307,15 @@ def test_program_neither_clears_nor_reports_absent_what_hidden_rows_hold(scenari
     plan = db.run(import_by_program, act, build_marked_sheet(headings, rows))
     assert [line.outcome for line in plan.lines] == ["same"]
     assert {member.id for member in stored}.isdisjoint(member.id for member in plan.absent)
+
+
+def test_hidden_column_erases_nothing_and_only_narrows_a_listing(signer, scope):
+    stored = b"Title,Author,Listing\nTide,Ann Lee,Withheld\nKite,Bo Ek,\nMoon,Cy Oh,Recipient only\n"
+    db.run(upload_works, signer, scope, stored)
+    rows = [["Title", "Listing"], ["Tide", "Public"], ["Kite", "Recipient only"], ["Moon", ""]]
+    expected = [("Tide", "withheld"), ("Kite", "addressee"), ("Moon", "addressee")]
+    assert db.run(upload_works, signer, scope, build_hidden_columns((1, rows))) == expected
+    rows = [["Title", "Author"], ["Tide", "Jane Realname"], ["Kite", ""], ["Moon", ""]]
+    assert db.run(upload_works, signer, scope, build_hidden_columns((1, rows))) == expected
+    works = db.fetch(get_draft_works, signer, **scope)
+    assert [work.creators for work in works] == [("Ann Lee",), ("Bo Ek",), ("Cy Oh",)]

@@ -1,4 +1,4 @@
-"""Build workbooks with hidden and crossed-out rows."""
+"""Build workbooks with hidden and crossed-out rows, or hidden columns."""
 
 import io
 
@@ -14,4 +14,17 @@ def build_marked_sheet(headings, rows):
         for index, (mark, *cells) in enumerate(rows, 1):
             sheet.write_row(index, 0, cells[: len(headings)], struck if mark == "struck" else None)
             sheet.set_row(index, options={"hidden": mark == "hidden"})
+    return output.getvalue()
+
+
+def build_hidden_columns(*sheets):
+    """Return a workbook. Each of *sheets* is the position of its hidden column, or None, and its rows."""
+    output = io.BytesIO()
+    with xlsxwriter.Workbook(output, {"in_memory": True, "strings_to_urls": False}) as book:
+        for hidden, rows in sheets:
+            sheet = book.add_worksheet()
+            if hidden is not None:
+                sheet.set_column(hidden, hidden, options={"hidden": True})
+            for index, cells in enumerate(rows):
+                sheet.write_row(index, 0, cells)
     return output.getvalue()

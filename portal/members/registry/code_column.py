@@ -40,7 +40,9 @@ class CodeChooser:
             position: match
             for position, heading in enumerate(layout.headings)
             for match in matcher.match(heading)
-            if match.key == "slug" and match.exactness <= Exactness.weak
+            if match.key == "slug"
+            and match.exactness <= Exactness.weak
+            and position not in layout.hidden_columns
         }
         is_saved = any(one.exactness is Exactness.saved for one in matches.values())
         if is_saved or all(layout.fields[position] != "slug" for position in matches):

@@ -35,6 +35,7 @@ from portal.table_imports.contacts.columns import MEMBERSHIP
 from portal.table_imports.contacts.fields import COMPANY_HEADINGS
 from portal.table_imports.spreadsheets.notices import Notice
 from portal.table_imports.spreadsheets.table import ReadError, Table
+from portal.table_imports.tables.blocks import blank_columns
 from portal.table_imports.tables.choices import ImportChoices, Question
 from portal.table_imports.tables.column_question import ask_for_company
 from portal.table_imports.tables.headings import normalize_header
@@ -334,7 +335,8 @@ def _find_company_heading(source: Table, table: MappedTable) -> str | None:
     if not has_heading(table, "name_en", ("name",)) or _are_company_names(table.cells["name_en"]):
         return None
     for position, heading in enumerate(map(normalize_header, table.layout.headings)):
-        if not table.layout.fields[position] and heading in map(normalize_header, (*COMPANY_HEADINGS, "org")):
+        is_free = not table.layout.fields[position] and position not in table.layout.hidden_columns
+        if is_free and heading in map(normalize_header, (*COMPANY_HEADINGS, "org")):
             values = sample_values(source.grid.columns[position][table.layout.header_row + 1 :])
             # "Member" may also hold numbers, or a few types of membership.
             names = {text for text in values if not (MEMBERSHIP.fullmatch(text) or text[-1].isdigit())}
@@ -380,7 +382,7 @@ def _find_name_column(source: Table, table: MappedTable, choices: ImportChoices)
     if has_heading(table, "legal_name", ("legal name",)):
         fields[table.layout.fields.index("legal_name")] = "name_en"
         return map_table(source, MEMBERS_SCHEMA, replace(choices, header_row=header, columns=fields))
-    for position, column in enumerate(source.grid.columns):
+    for position, column in enumerate(blank_columns(source.grid, table.layout.hidden_columns).columns):
         if fields[position] is None and _are_company_names(column[header + 1 :]):
             if header < 0 and choices.header_row is None and not _are_company_names(column[:1]):
                 header = 0

@@ -25,8 +25,9 @@ from portal.table_imports.contacts.rows import ContactRow, read_rows
 from portal.table_imports.contacts.splitter import format_rows, split_lines
 from portal.table_imports.spreadsheets.notices import Notice
 from portal.table_imports.spreadsheets.table import Grid, ReadError, ReadOptions, Table, TooManyRowsError
-from portal.table_imports.tables.choices import ImportChoices
+from portal.table_imports.tables.choices import ImportChoices, Question
 from portal.table_imports.tables.column_question import ask_for_company
+from portal.table_imports.tables.hidden_columns import HiddenColumns
 from portal.table_imports.tables.mapping import sample_values
 from portal.table_imports.tables.reader import MappedTable, map_table, open_source
 from portal.table_imports.tables.report import ImportReport
@@ -73,6 +74,10 @@ def read_contacts(source: bytes | str, schema: TableSchema, choices: ImportChoic
     detected = map_table(table, schema, replace(choices, columns=None)).layout
     has_header = detected.header_row >= 0 and (choices.header_row is not None or _is_header(detected, schema))
     notices: list[Notice] = []
+    questions: list[Question] = []
+    if not has_header and any(table.grid.hidden_columns):
+        table, hidden = _drop_hidden_columns(table, choices)
+        notices, questions = hidden.notices, hidden.questions
     if has_header:
         rows, fields = _repair_below_header(
             table.grid, by_comma, detected, schema, notices, can_ask=choices.is_interactive
@@ -100,12 +105,14 @@ def read_contacts(source: bytes | str, schema: TableSchema, choices: ImportChoic
     columns = tuple(column[:-1] for column in zip_longest(*rows, [""] * width, fillvalue=""))
     grid = replace(table.grid, columns=columns, lengths=())
     mapped = map_table(replace(table, grid=grid), schema, choices)
-    report = mapped.build_report(
-        failed=0, notices=notices, questions=ask_for_company(mapped, schema.default_order[0], choices)
-    )
+    questions += ask_for_company(mapped, schema.default_order[0], choices)
+    report = mapped.build_report(failed=0, notices=notices, questions=questions)
     if isinstance(source, str):
         report = replace(report, file=ReadOptions())
-    numbered_rows = list(zip(grid.lines, rows, strict=True))
+    numbered_rows = [
+        (line, ["" if position in report.hidden_columns else text for position, text in enumerate(row)])
+        for line, row in zip(grid.lines, rows, strict=True)
+    ]
     omitted_lines = {row.line for row in report.skipped} & (grid.hidden | grid.struck)
     text = format_rows(
         (entry for entry in numbered_rows if entry[0] not in omitted_lines), max_gap=_MAX_BLANK_LINES
@@ -124,6 +131,16 @@ def read_contacts(source: bytes | str, schema: TableSchema, choices: ImportChoic
     return ContactTable(people, (), report, text, (), repaired, marked)
 
 
+def _drop_hidden_columns(table: Table, choices: ImportChoices) -> tuple[Table, HiddenColumns]:
+    """Remove the skipped columns of a table without a header, because fitting a row moves its cells."""
+    grid, hidden = table.grid, HiddenColumns(table.grid, [-1], choices.answers)
+    visible = tuple(
+        cells for position, cells in enumerate(grid.columns) if position not in hidden.skipped[-1]
+    )
+    grid = replace(grid, columns=visible or ([""] * len(grid.lines),), hidden_columns=())
+    return replace(table, grid=grid), hidden
+
+
 def _open(source: bytes | str, schema: TableSchema, choices: ImportChoices) -> tuple[Table, frozenset[int]]:
     """Return the table, and the lines in which a comma may have split a name."""
     if isinstance(source, str):
@@ -131,7 +148,7 @@ def _open(source: bytes | str, schema: TableSchema, choices: ImportChoices) -> t
     table = open_source(source, schema, choices)
     filled_columns = [column for column in table.grid.columns if any(column)]
     # Whole lines in one column are read like a paste.
-    if len(filled_columns) == 1 and not choices.file.separator:
+    if len(filled_columns) == 1 and not (choices.file.separator or any(table.grid.hidden_columns)):
         cells = dict(zip(table.grid.lines, filled_columns[0], strict=True))
         text = "\n".join(" ".join(cells.get(line, "").splitlines()) for line in range(1, max(cells) + 1))
         return _split(text, table, schema)
@@ -272,7 +289,7 @@ def _guess_company(
         values = sample_values([row[position][:200] for row in rows if position < len(row)])
         has_text = any(not has_address(text) and not _NUMBER_OR_TIME.fullmatch(text) for text in values)
         count = sum(map(has_legal_form, values))
-        if can_ask and 2 * count < len(values):
+        if position in report.hidden_columns or (can_ask and 2 * count < len(values)):
             continue
         if key is None and has_text and (count or not find_field(report.headings[position][:200], "")):
             legal_forms[position] = count

@@ -41,6 +41,7 @@ class Grid:
     Workbooks also give the lines that are ``hidden`` (or filtered out) and ``struck`` out, the ``banners``
     (one cell merged across the table), and the ``links`` of cells by line and column index. If several
     sheets were read together, ``sheet_starts`` gives the line on which each one after the first starts.
+    ``hidden_columns`` gives, for each sheet, the indexes of its hidden columns that are not empty.
     """
 
     columns: tuple[Sequence[str], ...]
@@ -50,7 +51,7 @@ class Grid:
     struck: frozenset[int] = frozenset()
     banners: frozenset[int] = frozenset()
     links: Mapping[tuple[int, int], str] = field(default_factory=dict)
-    hidden_columns: frozenset[int] = frozenset()
+    hidden_columns: tuple[frozenset[int], ...] = ()
     sheet_starts: tuple[int, ...] = ()
 
     def rows(self, first: int, last: int) -> tuple[tuple[str, ...], ...]:

@@ -139,11 +139,12 @@ def _decode_table(output: bytes) -> Table:
         for column, size in zip(columns, sizes, strict=True):
             column.extend(output[end + 1 : end + 1 + size].decode().split("\0"))
             end += size
+    filled = {position for position, column in enumerate(columns) if any(column)}
     grid = Grid(
         tuple(columns),
         lines,
         hidden=frozenset(trailer["hidden"]),
-        hidden_columns=frozenset(trailer["hidden_columns"]),
+        hidden_columns=(frozenset(trailer["hidden_columns"]) & filled,),
         struck=frozenset(trailer["struck"]),
         banners=frozenset(trailer["banners"]),
         links={(line, column): target for line, column, target in trailer["links"]},
@@ -201,6 +202,6 @@ def _stack_grids(upper: Grid, lower: Grid) -> Grid:
         struck=upper.struck | {line + offset for line in lower.struck},
         banners=upper.banners | {line + offset for line in lower.banners},
         links={**upper.links, **{(line + offset, n): url for (line, n), url in lower.links.items()}},
-        hidden_columns=upper.hidden_columns | lower.hidden_columns,
+        hidden_columns=upper.hidden_columns + lower.hidden_columns,
         sheet_starts=(*upper.sheet_starts, offset + 1),
     )

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import Counter
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
 from itertools import compress, count
 from typing import Final
 
@@ -32,11 +32,20 @@ class Block:
     fields: tuple[str | None, ...]
     questions: tuple[Question, ...] = ()
     """Offers of guessed columns that the first header does not have."""
+    hidden: frozenset[int] = frozenset()
+    """The positions of the columns that are skipped because they are hidden."""
 
 
 def get_row(grid: Grid, index: int) -> tuple[str, ...]:
     """Return the trimmed cells of a row, or empty cells for index -1."""
     return tuple(column[index].strip() if index >= 0 else "" for column in grid.columns)
+
+
+def blank_columns(grid: Grid, positions: frozenset[int]) -> Grid:
+    """Return *grid* without any text in the columns at *positions*."""
+    blank = [""] * len(grid.lines) if positions else []
+    columns = (blank if index in positions else cells for index, cells in enumerate(grid.columns))
+    return replace(grid, columns=tuple(columns))
 
 
 def find_sheet_starts(grid: Grid) -> list[int]:
@@ -85,43 +94,47 @@ def _find_candidates(matcher: HeadingMatcher, grid: Grid, header: int) -> set[in
 def split_blocks(
     matcher: HeadingMatcher,
     grid: Grid,
-    headers: Sequence[int],
+    hidden: Mapping[int, frozenset[int]],
     fields: tuple[str | None, ...],
     choices: ImportChoices | None = None,
 ) -> list[Block]:
-    """Return a block for each of *headers*. *fields* is the mapping of the first.
+    """Return a block for each header. *fields* is the mapping of the first.
 
+    *hidden* gives the positions of the skipped columns by the index of each header, in order.
     A heading that the first header also has keeps its mapping, which the user may have chosen.
     """
-    first = get_row(grid, headers[0])
+    headers = list(hidden)
+    first = get_row(blank_columns(grid, hidden[headers[0]]), headers[0])
     inherited = {
         normalize_header(text): key for text, key in zip(first[::-1], fields[::-1], strict=True) if text
     }
-    layouts = {first: fields}
+    layouts = {(first, hidden[headers[0]]): fields}
     starts = find_sheet_starts(grid)
     blocks = []
     for header, end in zip(headers, [*headers[1:], len(grid.lines)], strict=True):
-        headings = get_row(grid, header)
+        visible = blank_columns(grid, hidden[header])
+        headings = get_row(visible, header)
+        layout = headings, hidden[header]
         questions: tuple[Question, ...] = ()
-        if headings not in layouts:
+        if layout not in layouts:
             if len(layouts) >= MAX_LAYOUTS:
                 raise ReadError(
                     msg("The sheet contains too many tables. Combine them under one header row."),
                     line=grid.lines[header],
                 )
             stop = min(end, header + SAMPLE_SIZE)
-            samples = [sample_values(column[header + 1 : stop]) for column in grid.columns]
+            samples = [sample_values(column[header + 1 : stop]) for column in visible.columns]
             detected = map_columns(matcher, headings, get_row(grid, -1), samples, choices)
             questions = tuple(
                 question
                 for position, question in detected.questions
                 if normalize_header(headings[position]) not in inherited
             )
-            layouts[headings] = tuple(
+            layouts[layout] = tuple(
                 inherited.get(normalize_header(text), key)
                 for text, key in zip(headings, detected.fields, strict=True)
             )
         # The rows above the next sheet's header are its captions.
         last = max((start for start in starts if header < start <= end < len(grid.lines)), default=end)
-        blocks.append(Block(header, range(header + 1, last), layouts[headings], questions))
+        blocks.append(Block(header, range(header + 1, last), layouts[layout], questions, hidden[header]))
     return blocks

@@ -18,7 +18,8 @@ def ask_for_company(table: MappedTable, key: str, choices: ImportChoices) -> tup
     if not (choices.is_interactive and report.header_row >= 0 and any(key in keys for keys in table.missing)):
         return ()
     for position, heading in enumerate(report.headings):
-        values = (row[position] for row in report.top[report.header_row + 1 :])
+        rows = () if position in report.hidden_columns else report.top[report.header_row + 1 :]
+        values = (row[position] for row in rows)
         if text := next((text for text in values if any(map(str.isalpha, text)) and "@" not in text), ""):
             label = msg("%(column)s: “%(text)s”", column=heading[:40] or position + 1, text=text[:30])
             options.append((str(position), label))

@@ -67,10 +67,16 @@ def map_columns(
     )
 
 
-def map_by_position(order: Sequence[str], samples: Sequence[Sequence[str]], *, offset: bool) -> ColumnMap:
-    """Map a table without a header in the given *order*. With *offset*, skip empty leading columns."""
+def map_by_position(
+    order: Sequence[str], samples: Sequence[Sequence[str]], skipped: frozenset[int], *, offset: bool
+) -> ColumnMap:
+    """Map the columns of a table without a header in the given *order*, apart from the *skipped* ones.
+
+    With *offset*, skip empty leading columns too.
+    """
     start = next((position for position, values in enumerate(samples) if values), 0) if offset else 0
-    return ColumnMap(tuple([*[None] * start, *order, *[None] * len(samples)][: len(samples)]))
+    positions = (position for position in range(start, len(samples)) if position not in skipped)
+    return ColumnMap(tuple(map(dict(zip(positions, order, strict=False)).get, range(len(samples)))))
 
 
 class _Mapper:

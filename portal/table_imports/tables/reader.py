@@ -22,6 +22,7 @@ from portal.table_imports.spreadsheets.table import (
 from portal.table_imports.spreadsheets.workbook_reader import SHEET_SEPARATOR
 from portal.table_imports.tables.blocks import (
     Block,
+    blank_columns,
     find_later_headers,
     find_sheet_starts,
     get_row,
@@ -36,6 +37,7 @@ from portal.table_imports.tables.header import (
     weigh_row,
 )
 from portal.table_imports.tables.headings import HeadingMatcher, normalize_header
+from portal.table_imports.tables.hidden_columns import HiddenColumns
 from portal.table_imports.tables.mapping import ColumnMap, map_by_position, map_columns, sample_values
 from portal.table_imports.tables.report import CellIssue, ImportReport
 from portal.table_imports.tables.row_selection import RowSelection
@@ -79,6 +81,8 @@ class MappedTable:
     marked: MappedTable | None = None
     notes: frozenset[int] = frozenset()
     """The lines that look like notes, if the schema keeps them."""
+    hidden: tuple[tuple[str, int, range], ...] = ()
+    """The heading, position and grid rows of each column that was skipped as hidden."""
 
     def heading(self, key: str) -> str:
         """Return the headings of a field's columns as written in the file, or "" if it has none."""
@@ -147,8 +151,9 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
     header, header_notices = _resolve_header(matcher, grid, choices.header_row)
     grid, header = _join_split_header(matcher, grid, header, is_chosen=choices.header_row is not None)
     grid, headers = _find_headers(matcher, grid, header)
-    columns = _resolve_columns(matcher, grid, headers, choices)
-    blocks = split_blocks(matcher, grid, headers, columns.fields, choices)
+    hidden = HiddenColumns(grid, headers, choices.answers)
+    columns = _resolve_columns(matcher, grid, headers, choices, hidden)
+    blocks = split_blocks(matcher, grid, hidden.skipped, columns.fields, choices)
     selection = RowSelection(grid, blocks, matcher, choices.answers)
     if choices.header_row is None:
         selection.report_rows_above(header)
@@ -180,10 +185,11 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
             *(report_repeated_rows(cells.values(), lines) if grid.sheet_starts else ()),
             *header_notices,
             *columns.notices,
-            *_report_hidden_columns(grid, header, columns.fields),
+            *hidden.notices,
             *selection.notices,
         ),
-        questions=(*selection.questions, *_list_column_questions(columns, blocks)),
+        questions=(*selection.questions, *hidden.questions, *_list_column_questions(columns, blocks)),
+        hidden_columns=hidden.skipped[header],
     )
     missing = tuple(group for group in schema.required if set(group).isdisjoint(columns.fields))
     marked = None
@@ -208,6 +214,11 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
         layout,
         marked,
         selection.notes,
+        tuple(
+            (get_row(grid, block.header)[position], position, block.rows)
+            for block in blocks
+            for position in block.hidden
+        ),
     )
 
 
@@ -277,16 +288,33 @@ def _resolve_header(matcher: HeadingMatcher, grid: Grid, chosen_row: int | None)
 
 
 def _resolve_columns(
-    matcher: HeadingMatcher, grid: Grid, headers: Sequence[int], choices: ImportChoices
+    matcher: HeadingMatcher, grid: Grid, headers: Sequence[int], choices: ImportChoices, hidden: HiddenColumns
 ) -> ColumnMap:
-    if choices.columns is not None:
-        fields: list[str | None] = []
-        for position in range(len(grid.columns)):
-            key = choices.columns.get(position)
-            field = matcher.fields.get(key or "")
-            fields.append(key if field and (field.repeats or key not in fields) else None)
-        return ColumnMap(tuple(fields))
-    header = headers[0]
+    skipped = hidden.skipped[headers[0]]
+    if choices.columns is None:
+        return _detect_columns(matcher, grid, headers, choices, skipped)
+    chosen = dict(choices.columns)
+    # Columns that are included after the mapping was chosen are not in it yet.
+    if added := hidden.positions[headers[0]] - skipped - chosen.keys():
+        detected = _detect_columns(matcher, grid, headers, choices, skipped).fields
+        taken = {key for key in chosen.values() if key in matcher.fields and not matcher.fields[key].repeats}
+        chosen |= {position: detected[position] for position in added if detected[position] not in taken}
+    fields: list[str | None] = []
+    for position in range(len(grid.columns)):
+        key = None if position in skipped else chosen.get(position)
+        field = matcher.fields.get(key or "")
+        fields.append(key if field and (field.repeats or key not in fields) else None)
+    return ColumnMap(tuple(fields))
+
+
+def _detect_columns(
+    matcher: HeadingMatcher,
+    grid: Grid,
+    headers: Sequence[int],
+    choices: ImportChoices,
+    skipped: frozenset[int],
+) -> ColumnMap:
+    header, grid = headers[0], blank_columns(grid, skipped)
     headings = get_row(grid, header)
     end = next((index for index in headers[1:] if get_row(grid, index) != headings), len(grid.lines))
     samples = [
@@ -294,7 +322,7 @@ def _resolve_columns(
         for column, heading in zip(grid.columns, headings, strict=True)
     ]
     if header < 0 and matcher.schema.default_order:
-        return map_by_position(matcher.schema.default_order, samples, offset=not grid.lengths)
+        return map_by_position(matcher.schema.default_order, samples, skipped, offset=not grid.lengths)
     return map_columns(matcher, headings, get_row(grid, max(-1, header - 1)), samples, choices)
 
 
@@ -303,22 +331,6 @@ def _list_column_questions(columns: ColumnMap, blocks: Sequence[Block]) -> Itera
     questions = [question for _, question in columns.questions]
     questions += [question for block in blocks for question in block.questions]
     return {question.key: question for question in questions}.values()
-
-
-def _report_hidden_columns(grid: Grid, header: int, fields: Sequence[str | None]) -> list[Notice]:
-    """Return a notice if values are read from columns that the user cannot see in the sheet."""
-    names = [
-        get_row(grid, header)[position][:60] or str(position + 1)
-        for position, key in enumerate(fields)
-        if key and position in grid.hidden_columns and any(grid.columns[position][header + 1 :])
-    ]
-    if not names:
-        return []
-    message = msg(
-        "Hidden columns were read (%(columns)s). To exclude them from the import, change the column mapping.",
-        columns=", ".join(names),
-    )
-    return [Notice("hidden-columns", message)]
 
 
 def _fill_ditto_marks(grid: Grid, blocks: Sequence[Block], marked: set[int]) -> Grid:

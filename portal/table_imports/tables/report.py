@@ -59,6 +59,8 @@ class ImportReport:
     questions: tuple[Question, ...] = ()
     matching_sheets: tuple[str, ...] = ()
     """The sheets that have the same headings as the one that was read, including that one."""
+    hidden_columns: frozenset[int] = frozenset()
+    """The positions of the columns that were skipped because they are hidden."""
 
     @property
     def header_cells(self) -> tuple[str, ...]:

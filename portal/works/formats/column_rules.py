@@ -32,7 +32,7 @@ from portal.works.fields.columns import (
 )
 from portal.works.fields.identifiers import Identifier
 from portal.works.fields.work import KIND_LABELS, LISTING_LABELS, RIGHT_LABELS, ROLE_LABELS, WorkListing
-from portal.works.formats.listing_columns import is_negated
+from portal.works.formats.listing_columns import is_negated, read_listing
 from portal.works.matching.identity import is_filler
 
 MAX_QUESTIONS_PER_COLUMN: Final = 12
@@ -92,8 +92,8 @@ def resolve_columns(table: MappedTable, choices: ImportChoices) -> ResolvedColum
     return _ColumnResolver(table, choices).resolve()
 
 
-def withhold_lines(resolved: ResolvedColumns, table: MappedTable, lines: Collection[int]) -> None:
-    """Withhold the works on *lines*. Nothing changes for the others."""
+def restrict_lines(resolved: ResolvedColumns, table: MappedTable, lines: Mapping[int, WorkListing]) -> None:
+    """Narrow the listings of the works on *lines*. Nothing changes for the others."""
     if not lines:
         return
     column = WorkField.consent
@@ -101,8 +101,10 @@ def withhold_lines(resolved: ResolvedColumns, table: MappedTable, lines: Collect
         # The file says nothing about the other rows, so works that are already listed keep their listings.
         resolved.cells[column] = [""] * len(table.lines)
         resolved.ignored += [(index, column) for index in range(len(table.lines))]
-    cells = zip(table.lines, resolved.cells[column], strict=True)
-    resolved.cells[column] = [WorkListing.withheld.value if line in lines else text for line, text in cells]
+    resolved.cells[column] = [
+        lines[line].value if line in lines and read_listing(text) is not WorkListing.withheld else text
+        for line, text in zip(table.lines, resolved.cells[column], strict=True)
+    ]
     resolved.ignored = [
         (index, key)
         for index, key in resolved.ignored

@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from itertools import chain
 
 from portal.table_imports.spreadsheets.formulas import escape_formula
 from portal.table_imports.spreadsheets.reader import open_table
@@ -73,10 +74,17 @@ def _write_xlsx(remarks: Sequence[str], grid: Grid) -> bytes:
         sheet = book.add_worksheet()
         error_format = book.add_format({"bg_color": "#FCE4E4", "text_wrap": True})
         sheet.set_column(0, 0, 50)
-        for number, row in enumerate(_annotate_rows(remarks, grid)):
+        struck_format = book.add_format({"font_strikeout": True})
+        # The report can be uploaded in place of the file, so it must not reveal what the file left out.
+        for position in chain.from_iterable(grid.hidden_columns):
+            sheet.set_column(position + 1, position + 1, options={"hidden": True})
+        for number, (line, row) in enumerate(zip(grid.lines, _annotate_rows(remarks, grid), strict=True)):
+            if line in grid.hidden:
+                sheet.set_row(number, options={"hidden": True})
+            cell_format = struck_format if line in grid.struck else None
             for position, cell in enumerate(row):
                 if cell:
                     sheet.write_string(
-                        number, position, escape_formula(cell), error_format if position == 0 else None
+                        number, position, escape_formula(cell), error_format if position == 0 else cell_format
                     )
     return out.getvalue()

@@ -52,7 +52,7 @@ def is_negated(heading: str) -> bool:
     """Return True if "yes" under *heading* may forbid listing, as under "Confidential"."""
     text = _fold(heading)
     is_negative = _SECRECY.search(text) or _EXCLUSION.search(text) or _NEGATION.search(text)
-    return bool(is_negative) and not _is_listing_heading(heading)
+    return bool(is_negative) and not is_listing_heading(heading)
 
 
 def read_listing(text: str, unknown: WorkListing | None = None) -> WorkListing | None:
@@ -67,7 +67,7 @@ def unmap_guessed_listing(table: MappedTable, choices: ImportChoices) -> MappedT
     """Read a column as Listing only if its heading clearly says so, or the user chose it."""
     layout, heading = table.layout, table.heading(WorkField.consent)
     is_chosen = choices.columns is not None or normalize_header(heading) in choices.saved_columns
-    if WorkField.consent not in layout.fields or is_chosen or _is_listing_heading(heading):
+    if WorkField.consent not in layout.fields or is_chosen or is_listing_heading(heading):
         return table
     layout = replace(
         layout,
@@ -130,7 +130,8 @@ def _list_options(heading: str, values: Sequence[str]) -> dict[str, tuple[LazyMe
     return distinct | {UNRELATED: (msg("No, it is about something else"), frozenset())}
 
 
-def _is_listing_heading(heading: str) -> bool:
+def is_listing_heading(heading: str) -> bool:
+    """Return True if *heading* clearly names the Listing column."""
     names = (heading, re.split(r"[(（\[【\n]", heading)[0])
     matches = HeadingMatcher(WORKS_SCHEMA, {}).match(heading)
     return any(match.key == WorkField.consent for match in matches) and not _LISTING_HEADINGS.isdisjoint(

@@ -38,9 +38,10 @@ from portal.works.fields.columns import (
 from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkListing, WorkRow
-from portal.works.formats.column_rules import ResolvedColumns, resolve_columns, withhold_lines
+from portal.works.formats.column_rules import ResolvedColumns, resolve_columns, restrict_lines
 from portal.works.formats.default_kind import apply_default_kind
 from portal.works.formats.doubts import Doubts
+from portal.works.formats.hidden_listings import extract_hidden_listings
 from portal.works.formats.listing_columns import read_listing, unmap_guessed_listing
 from portal.works.formats.progress import RowProgressCallback, ignore_progress
 from portal.works.formats.questions import AnsweredTable, ask_about_table
@@ -220,13 +221,16 @@ def read_works_file(
         header_line = source.grid.lines[mapping.row] if mapping.row >= 0 else 0
         raise ReadError(msg("There is no data below the header row."), line=header_line + 1, column=1)
     resolved, answered = ResolvedColumns({}), AnsweredTable(table, Doubts(), frozenset())
+    restrictions: dict[int, WorkListing] = {}
     if mapping.has_title:
         told(0, total)
-        answered = ask_about_table(source.grid, table, choices.answers, wanted.saved_answers)
+        grid, restrictions = extract_hidden_listings(source.grid, table, choices)
+        answered = ask_about_table(grid, table, choices.answers, wanted.saved_answers)
+        restrictions |= dict.fromkeys(answered.withheld, WorkListing.withheld)
         table, total = answered.table, len(answered.table.lines)
         resolved = resolve_columns(table, choices)
         apply_default_kind(resolved, table, choices)
-        withhold_lines(resolved, table, answered.withheld)
+        restrict_lines(resolved, table, restrictions)
     validator = RowValidator(table, resolved, _find_long_lines(source.grid, mapping.row))
     for start in range(0, total, VALIDATION_BATCH_SIZE) if mapping.has_title else ():
         if start:
@@ -252,9 +256,7 @@ def read_works_file(
         validator.ignored_cells,
         wanted,
         frozenset(resolved.cells),
-        _read_marked_rows(table.marked, choices, answered.withheld)
-        if table.marked and mapping.has_title
-        else (),
+        _read_marked_rows(table.marked, choices, restrictions) if table.marked and mapping.has_title else (),
         frozenset(
             text
             for heading, key, cells in zip(report.headings, report.fields, source.grid.columns, strict=True)
@@ -278,10 +280,12 @@ def write_title_table(titles: Iterable[str]) -> bytes:
     return output.getvalue().encode("utf-8-sig")
 
 
-def _read_marked_rows(table: MappedTable, choices: ImportChoices, withheld: Collection[int]) -> WorkColumns:
+def _read_marked_rows(
+    table: MappedTable, choices: ImportChoices, restrictions: Mapping[int, WorkListing]
+) -> WorkColumns:
     """Return the rows as works. An invalid row gives only its title, code and listing."""
     resolved = resolve_columns(table, choices)
-    withhold_lines(resolved, table, withheld)
+    restrict_lines(resolved, table, restrictions)
     validator = RowValidator(table, resolved, ())
     validator.validate(slice(0, len(table.lines)))
     invalid = (

@@ -170,6 +170,8 @@ def guess_columns(layout: ImportReport, rows: Sequence[Sequence[str]]) -> dict[i
     matcher = HeadingMatcher(WORKS_SCHEMA, {})
     columns = {}
     for position, heading in enumerate(layout.headings):
+        if position in layout.hidden_columns:
+            continue
         key = layout.fields[position]
         name = heading.strip(". ").rpartition(".")[2]
         match = min(matcher.match(name), default=None)
@@ -206,7 +208,7 @@ def list_file_notices(layout: ImportReport) -> list[Notice]:
     return [
         notice
         for notice in layout.notices
-        if notice.code not in questions and (notice.code == "hidden-columns" or "column" not in notice.code)
+        if notice.code == "hidden-columns" or not (notice.code in questions or "column" in notice.code)
     ]
 
 

@@ -251,14 +251,16 @@ def build_record(kind, content=b""):
     return struct.pack("<2H", kind, len(content)) + content
 
 
-def build_xls(cells=((0, 0, 1917),), *, settings=b"", names=("Workbook",), last_sector=END, sheets=1):
+def build_xls(
+    cells=((0, 0, 1917),), *, settings=b"", layout=b"", names=("Workbook",), last_sector=END, sheets=1
+):
     """Build an Excel 97 workbook whose sheets all hold these (row, column, number) *cells*."""
     head = build_record(0x809, struct.pack("<2H12x", 0x600, 5)) + settings
     offset = len(head) + 13 * sheets + 4
     stream = head + b"".join(
         build_record(0x85, struct.pack("<L2xBxB", offset, 1, 65 + number)) for number in range(sheets)
     )
-    stream += build_record(0x0A) + build_record(0x809, struct.pack("<2H12x", 0x600, 16))
+    stream += build_record(0x0A) + build_record(0x809, struct.pack("<2H12x", 0x600, 16)) + layout
     stream += b"".join(
         build_record(0x203, struct.pack("<3Hd", row, column, 0, n)) for row, column, n in cells
     )
@@ -282,6 +284,14 @@ def build_xls(cells=((0, 0, 1917),), *, settings=b"", names=("Workbook",), last_
         for name, kind, *extent in entries
     )
     return header + table + directory.ljust(512, b"\0") + stream
+
+
+@pytest.mark.variation
+@pytest.mark.parametrize(("width", "flags", "hidden"), [(900, 1, {1}), (0, 0, {1}), (900, 0, set())])
+def test_hidden_column_of_a_legacy_workbook_is_found(width, flags, hidden):
+    layout = build_record(0x7D, struct.pack("<6H", 2, 2, width, 0, flags, 0))
+    table = read_workbook(build_xls([(0, 1, 1917), (0, 2, 2046)], layout=layout))
+    assert table.grid.hidden_columns == (hidden,)
 
 
 def test_a_legacy_workbook_is_read():

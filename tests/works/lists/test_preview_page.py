@@ -5,6 +5,7 @@ import re
 import pytest
 
 from tests.application.small_app import submit
+from tests.support.marked_sheets import build_hidden_columns
 from tests.support.works.list_page import WorksListPage
 from tests.works.sample_lists import make_works_scenario
 from tests.works.workbooks import build_xlsx
@@ -61,6 +62,17 @@ def test_preview_accepts_several_columns_of_creators(member):
     member.upload(b"Title,Words,Tune\nQuiet Pier,Ann Lee,Bo Ek\n")
     member.post_preview("/read", **{"column-0": "title", "column-1": "creators", "column-2": "creators"})
     assert "Ann Lee; Bo Ek" in member.page_text("/preview")
+
+
+def test_hidden_column_can_be_included_after_the_mapping_was_changed(member):
+    rows = [["Title", "Author", "Shelf"], ["Quiet Pier", "Ann Lee", "B7"]]
+    member.upload(build_hidden_columns((1, rows)), "works.xlsx")
+    assert "Skipped because it is hidden" in member.page_text("/preview")
+    member.post_preview("/read", **{"column-0": "title", "column-2": "code"})
+    assert member.preview().sample[0].creators == ()
+    member.post_preview("/read", **{"answer-0": "include"})
+    first = member.preview().sample[0]
+    assert (first.creators, first.code) == (("Ann Lee",), "B7")
 
 
 def test_imported_creators_can_be_edited(member):

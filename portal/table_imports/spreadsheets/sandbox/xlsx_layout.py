@@ -13,7 +13,9 @@ from .safe_zip import ZipPart
 from .sheet_bounds import get_column_number
 
 _HIDDEN_ROW = re.compile(rb"""<(?:\w+:)?row(\s[^<>]*?\b(?:hidden=["'](?:1|true)|ht=["']0)["'][^<>]*)>""")
-_HIDDEN_COLUMN = re.compile(rb"""<(?:\w+:)?col(\s[^<>]*?\bhidden=["'](?:1|true)["'][^<>]*)>""")
+_HIDDEN_COLUMN = re.compile(
+    rb"""<(?:\w+:)?col(\s[^<>]*?\b(?:hidden=["'](?:1|true)|width=["']0)["'][^<>]*)>"""
+)
 _HYPERLINK = re.compile(rb"<(?:\w+:)?hyperlink(\s[^<>]*)>")
 _LINK_FORMULA = re.compile(rb'<c(\s[^<>]*)>\s*<f[^<>]*>HYPERLINK\((?:"|&quot;)([^"<]*?)(?:"|&quot;)\s*[,)]')
 _STRING_CELL = re.compile(rb'<c r="([A-Z0-9]+)"[^<>]* t="s"[^<>]*><v>([0-9]+)<')
@@ -45,7 +47,7 @@ class LayoutScanner:
                 (self._formatted and self._formatted.search(text))
                 or (b"f" in overlapping and _RESULT_TO_MARK.search(overlapping))
             )
-        if b"h" in text and (b"hidden=" in text or b'ht="0"' in text):
+        if b"h" in text and (b"hidden=" in text or b'ht="0"' in text or b'width="0"' in text):
             lines = (_parse_attributes(tag).get(b"r", b"") for tag in _HIDDEN_ROW.findall(text))
             self.layout.hidden.update(int(line) for line in lines if line.isdigit() and len(line) < 8)
             self._find_hidden_columns(text)

@@ -181,7 +181,7 @@ class _Workbook:
                         sheet.texts[row][column] = text
             elif kind == _ROW and record[12] & 0x20:
                 sheet.layout.hidden.add(int.from_bytes(record[:2], "little") + 1)
-            elif kind == _COL_INFO and record[8] & 1:
+            elif kind == _COL_INFO and (record[8] & 1 or not any(record[4:6])):
                 first, last = struct.unpack_from("<2H", record)
                 sheet.layout.hide_columns(first, last + 1)
             elif kind == _HLINK and (address := record.partition(_URL_MONIKER)[2]):
