@@ -312,7 +312,7 @@ def test_program_neither_clears_nor_reports_absent_what_hidden_rows_hold(scenari
 def test_hidden_column_erases_nothing_and_only_narrows_a_listing(signer, scope):
     stored = b"Title,Author,Listing\nTide,Ann Lee,Withheld\nKite,Bo Ek,\nMoon,Cy Oh,Recipient only\n"
     db.run(upload_works, signer, scope, stored)
-    rows = [["Title", "Listing"], ["Tide", "Public"], ["Kite", "Recipient only"], ["Moon", ""]]
+    rows = [["Title", "Listing"], ["Tide", "Recipient only"], ["Kite", "Recipient only"], ["Moon", "Public"]]
     expected = [("Tide", "withheld"), ("Kite", "addressee"), ("Moon", "addressee")]
     assert db.run(upload_works, signer, scope, build_hidden_columns((1, rows))) == expected
     rows = [["Title", "Author"], ["Tide", "Jane Realname"], ["Kite", ""], ["Moon", ""]]

@@ -154,6 +154,8 @@ class ReadResult:
     marked: Sequence[WorkRow] = ()
     owners: frozenset[str] = frozenset()
     doubts: Doubts = field(default_factory=Doubts)
+    restrictions: Mapping[int, WorkListing] = field(default_factory=dict)
+    """The listings, by line, that come from an answer or a hidden column. They must not widen a listing."""
 
     @property
     def columns(self) -> frozenset[WorkField]:
@@ -264,6 +266,7 @@ def read_works_file(
             for text in cells[report.header_row + 1 :]
         ),
         answered.doubts,
+        restrictions=restrictions,
     )
     return result.settle_doubts()
 

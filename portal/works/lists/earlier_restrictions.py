@@ -53,13 +53,23 @@ def inherit_listings(
 def carry_restrictions(session: Session, campaign_id: str, member_id: str, result: ReadResult) -> ReadResult:
     """Give each row without a listing the restriction that its work last had, and add a notice.
 
-    The narrower listing of a hidden or crossed-out copy of the row applies too.
+    The narrower listing of a hidden or crossed-out copy of the row applies too, and one from a hidden
+    column applies only if it is narrower.
     """
-    rows = result.rows
+    rows, given = result.rows, result.rows.fields["consent"]
+    if WorkListing.addressee in result.restrictions.values():
+        stated = [
+            None if result.restrictions.get(line) is consent is WorkListing.addressee else consent
+            for line, consent in zip(rows.fields["line"], given, strict=True)
+        ]
+        rows = WorkColumns({**rows.fields, "consent": stated})
     consents = inherit_listings(session, campaign_id, member_id, rows)
-    count = sum(new != old for new, old in zip(consents, rows.fields["consent"], strict=True))
+    count = sum(new not in {old, None} for new, old in zip(consents, given, strict=True))
     query = sa.select(WorksList.consent).filter_by(campaign_id=campaign_id, member_id=member_id)
-    default = session.scalar(query) if result.marked else None
+    default = session.scalar(query) if result.marked or result.restrictions else None
+    for index, restriction in enumerate(given) if rows is not result.rows else ():
+        if restriction and rows.fields["consent"][index] is None:
+            consents[index] = narrow_listing(consents[index], default, restriction)
     for index, restriction in enumerate(match_copies(WorkColumns.from_rows(result.marked), rows)):
         if restriction and rows.fields["consent"][index] is None:
             consents[index] = narrow_listing(consents[index], default, restriction)
