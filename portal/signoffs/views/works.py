@@ -13,11 +13,13 @@ from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, FieldError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.drafting import service as drafting
 from portal.signoffs import tally
 from portal.signoffs.answers import participation
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.forms.answers import SignoffForm
+from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.requests.grants import has_unissued_signature
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.signed_works.list_summary import summarize_list
@@ -39,7 +41,7 @@ from portal.works.lists.uploads import confirm_upload, get_upload_preview
 from portal.works.submissions.removal import is_covered
 from portal.works.views.base import member_scope, redirect_to_task
 from portal.works.views.line_questions import has_changed_preview
-from portal.works.views.uploads import apply_changed_settings, start_import
+from portal.works.views.uploads import apply_changed_settings, confirm, start_import
 
 
 @bp.app_template_global()
@@ -177,7 +179,10 @@ def _explain_closed(stage: Stage) -> ResponseReturnValue:
 @route(bp, "/drafts/<letter_id>/works/confirm", Permission.works_submit, methods=("POST",))
 @route(bp, "/rounds/<round_id>/works/confirm", Permission.works_submit, methods=("POST",))
 def confirm_works(round_id: str | None = None, letter_id: str | None = None) -> ResponseReturnValue:
-    """Update the works list from the previewed upload, submit it, and sign or return to the letter."""
+    """Update the works list from the previewed upload, submit it, and sign or return to the letter.
+
+    “Update list” and “Replace list” come here too if staff are to get a remark. They submit nothing.
+    """
     act, answer = current_actor(), SignoffForm().bind_to(round_id)
     signed_id = round_id if request.form.get("do") == "sign" and answer.approves else None
     stage = db.read(participation.get_own_stage, act, round_id=round_id, letter_id=letter_id)
@@ -189,8 +194,14 @@ def confirm_works(round_id: str | None = None, letter_id: str | None = None) -> 
         return apply_changed_settings(stage.campaign_id)
     if signed_id:
         answer.require_step_up_method()
+    comment = db.read(get_upload_preview, act, **member_scope(act, stage.campaign_id), most=0).doubts.comment
+    if request.form.get("do") in {"add", "replace"} and ConfirmUploadForm().validate():
+        response = confirm(stage.campaign_id)
+        _send_comment(stage, comment)
+        return response
     shown, add = ConfirmUploadForm().shown.data or "", "keep_others" in request.form
     result = db.run(participation.adopt_upload, act, letter_id=stage.letter_id, shown=shown, add=add)
+    _send_comment(stage, comment)
     if result.task_id is not None:
         return redirect_to_task(result.task_id)
     if not result.submitted:
@@ -201,6 +212,25 @@ def confirm_works(round_id: str | None = None, letter_id: str | None = None) -> 
     if signed_id:
         answer.submission.data = result.digest
         return render_signing_page(db.read(load_signing_page, act, source=signed_id), answer)
+    return _return_to_letter(stage)
+
+
+def _return_to_letter(stage: Stage) -> ResponseReturnValue:
     if stage.round is None:
         return flash_and_redirect(msg("Works list submitted."), "signoffs.letter", letter_id=stage.letter_id)
     return flash_and_redirect(msg("Works list submitted."), "signoffs.sign", round_id=stage.round.id)
+
+
+def _send_comment(stage: Stage, text: str) -> None:
+    """Pass the remarks that were left out of a list on to staff."""
+    if text:
+        act = current_actor()
+        languages = db.fetch(drafting.load_revision, stage.revision_id).document.languages
+        db.run(
+            participation.comment_on_letter,
+            act,
+            revision_id=stage.revision_id,
+            language=drafting.order_languages(languages, act.language)[0],
+            place=("", ""),
+            text=text[:MAX_REASON].strip(),
+        )

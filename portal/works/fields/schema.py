@@ -251,7 +251,7 @@ class _WorksHeadingMatcher(HeadingMatcher):
 
     def merge_columns(self, headings: Sequence[str], columns: list[Sequence[str]]) -> list[Sequence[str]]:
         """Join each family name with its given name, after replacing each column's ditto marks."""
-        columns = [list(accumulate(column, _resolve_ditto)) for column in columns]
+        columns = [list(accumulate(column, resolve_ditto)) for column in columns]
         merged = dict(enumerate(columns))
         for _, family, given in iter_name_pairs(headings):
             del merged[given]
@@ -283,7 +283,8 @@ def _find_series_numbers(
             yield position
 
 
-def _resolve_ditto(above: str, text: str) -> str:
+def resolve_ditto(above: str, text: str) -> str:
+    """Return *text*, or the cell *above* if *text* is a ditto mark."""
     return above if above and is_ditto(text) else text
 
 

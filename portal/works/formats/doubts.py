@@ -92,7 +92,9 @@ class Doubts:
     def comment(self) -> str:
         """The remarks that were newly left out, for staff. Beside a mark, one might give away a secret."""
         omitted = (
-            line.text for line in self.lines if line.answer == LineAnswer.omitted and not line.is_saved
+            line.text
+            for line in self.lines
+            if (line.reason, line.answer, line.is_saved) == (Reason.remark, LineAnswer.omitted, False)
         )
         return "" if self.has_marks else "\n".join(filter(is_for_staff, omitted))
 

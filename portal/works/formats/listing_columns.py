@@ -7,6 +7,7 @@ import unicodedata
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import accumulate
 from typing import Final
 
 from portal.core.digest import digest_of
@@ -19,7 +20,7 @@ from portal.table_imports.tables.values.text import is_negation
 from portal.works.fields.cell_parsers import parse_listing
 from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import WorkField, load_synonyms
-from portal.works.fields.schema import WORKS_SCHEMA
+from portal.works.fields.schema import WORKS_SCHEMA, resolve_ditto
 from portal.works.fields.work import WorkListing
 
 UNRELATED: Final = "unrelated"
@@ -91,7 +92,8 @@ def find_doubtful_columns(
             or any(match.key == WorkField.consent for match in matcher.match(heading))
         ):
             continue
-        cells = dict(zip(grid.lines, map(str.strip, grid.columns[position]), strict=True))
+        texts = accumulate(map(str.strip, grid.columns[position]), resolve_ditto)
+        cells = dict(zip(grid.lines, texts, strict=True))
         lines = (*table.lines, *(table.marked.lines if table.marked else ()))
         values = [value for value, _count in Counter(map(cells.__getitem__, lines)).most_common()]
         if not _may_restrict(heading, values):
@@ -113,21 +115,24 @@ def _may_restrict(heading: str, values: Sequence[str]) -> bool:
 
 
 def _list_options(heading: str, values: Sequence[str]) -> dict[str, tuple[LazyMessage, frozenset[str]]]:
-    """Return each answer's label and the values that it withholds. The likeliest answer is first."""
+    """Return each answer's label and the values that it withholds. The first is the cautious one."""
     offered = [value for value in sorted(values, key=_is_answer, reverse=True) if value][:_MAX_OFFERED_VALUES]
     allowing = [value for value in offered if _seems_to_allow(heading, value)]
     everything, options = frozenset(values), {}
     for value in allowing:
         label = msg("Yes: withhold all works except those with “%(text)s”", text=value[:60])
         options[f"except-{digest_of(value)[-16:]}"] = (label, everything - {value})
+    if len(offered) > 1:
+        options["filled"] = (msg("Yes: withhold the works with anything in this column"), everything - {""})
     for value in offered:
         label = msg("Yes: withhold the works with “%(text)s”", text=value[:60])
         options[f"only-{digest_of(value)[-16:]}"] = (label, frozenset({value}))
-    options["filled"] = (msg("Yes: withhold the works with anything in this column"), everything - {""})
     options["blank"] = (msg("Yes: withhold the works with nothing in this column"), everything & {""})
-    first = {withheld: option for option, (_label, withheld) in reversed(options.items()) if withheld}
-    distinct = {option: pair for option, pair in options.items() if option in first.values()}
-    return distinct | {UNRELATED: (msg("No, it is about something else"), frozenset())}
+    # Of the answers with the same effect, the last is the simplest.
+    distinct = {withheld: (option, label) for option, (label, withheld) in options.items() if withheld}
+    return {option: (label, withheld) for withheld, (option, label) in distinct.items()} | {
+        UNRELATED: (msg("No, it is about something else"), frozenset())
+    }
 
 
 def is_listing_heading(heading: str) -> bool:

@@ -11,6 +11,7 @@ from portal.core.digest import digest_of
 from portal.core.i18n.messages import msg
 from portal.table_imports.spreadsheets.table import Grid
 from portal.table_imports.tables.blocks import get_row
+from portal.table_imports.tables.header import count_texts
 from portal.table_imports.tables.reader import MappedTable
 from portal.table_imports.tables.report import SkippedRow
 from portal.table_imports.tables.row_selection import CAPTION
@@ -104,7 +105,7 @@ def _find_lines(
         elif line in table.notes or bare.get(line) in remarks:
             texts = [bare[line]] if line in bare else get_row(grid, indexes[line])
             yield line, Reason.remark, list(dict.fromkeys(filter(None, texts)))
-        elif needs_details and title and line in bare:
+        elif needs_details and title and line in bare and count_texts(get_row(grid, indexes[line])) == 1:
             yield line, Reason.no_details, [title]
 
 
@@ -148,7 +149,7 @@ def _find_bare_lines(
 def _has_details(grid: Grid, table: MappedTable, indexes: Mapping[int, int]) -> bool:
     """Return True if most rows fill at least two cells besides the title."""
     sample = table.lines[:: len(table.lines) // _SAMPLE_SIZE + 1]
-    return 2 * sum(len(set(get_row(grid, indexes[line])) - {""}) > 2 for line in sample) > len(sample)
+    return 2 * sum(count_texts(get_row(grid, indexes[line])) > 2 for line in sample) > len(sample)
 
 
 def _apply_answers(table: MappedTable, titles: Sequence[str], lines: Sequence[DoubtfulLine]) -> MappedTable:

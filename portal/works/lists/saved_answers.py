@@ -35,4 +35,4 @@ def accept_answers(
     rows = ({"member_id": member_id, "key": key, "answer": value} for key, value in doubts.answers.items())
     db.bulk_insert(session, SavedAnswer.__table__, rows)
     if cleared := sum(line.answer == LineAnswer.cleared and not line.is_saved for line in doubts.lines):
-        log.append(session, act, "works:lines:cleared", member_id, {"rows": cleared})
+        log.append(session, act, "works:list:cleared", member_id, {"rows": cleared})

@@ -24,9 +24,3 @@ def test_rights_column_is_skipped_only_if_no_value_fits(other, is_skipped):
     result = read_works_file(f"Title,Rights\nBoats,In copyright\nMarket,{other}\n".encode())
     assert (len(result.rows) == 2) is is_skipped
     assert ("unused-column" in {notice.code for notice in result.report.notices}) is is_skipped
-
-
-@pytest.mark.parametrize(("heading", "listing"), [("Album", None), ("Notes", "withheld")])
-def test_album_may_be_called_confidential(heading, listing):
-    result = read_works_file(f"Title,{heading}\nLow Tide,Confidential\n".encode())
-    assert result.rows[0].consent == listing

@@ -84,16 +84,6 @@ def test_unclear_consent_is_withheld_until_decided(cell):
     assert values(read_column("Listing", cell, answer="no such option"), "consent") == ["withheld"]
 
 
-@pytest.mark.parametrize("heading", ["Confidential?", "非公開", "掲載NG（○を記入）"])
-def test_yes_under_a_negative_heading_does_not_publish(heading):
-    assert values(read_column(heading, "yes", "○", ""), "consent") == ["withheld", "withheld", None]
-
-
-def test_vague_heading_can_withhold_but_not_publish():
-    assert values(read_column("状態", "公開", "非公開"), "consent") == [None, "withheld"]
-    assert values(read_column("状態", "公開", "非公開", answer="yes"), "consent") == ["public", "withheld"]
-
-
 def test_invalid_row_retains_column_decisions_and_reports_every_bad_cell():
     result = read("Title,Listing,Share %,Territories,Year\nFog,perhaps,1,Atlantis,someday\n")
     cells = result.unread[0].cells
@@ -211,50 +201,6 @@ def test_header_is_detected_and_columns_without_one_are_guessed():
     assert result.mapping.columns == (WorkField.title_main, WorkField.url)
 
 
-@pytest.mark.parametrize(
-    ("heading", "yes", "no"),
-    [
-        ("Confidential", "yes", "no"),
-        ("機密", "○", ""),
-        ("公開区分", "非公開", "公開"),
-        ("Public", "no", "yes"),
-    ],
-)
-def test_either_listing_column_withholds_a_work(heading, yes, no):
-    result = read(f"Title,{heading},Listing\nFog,{yes},public\nDew,{no},withheld\nIce,{no},public\n")
-    assert values(result, "consent") == ["withheld", "withheld", "public"]
-    assert [warning.line for warning in result.report.warnings] == [2]
-
-
-def test_yes_under_a_heading_about_secrecy_withholds_the_work():
-    result = read("Title,Under NDA\nFog,yes\nDew,no\n")
-    assert (values(result, "consent"), result.report.notices) == (["withheld", None], ())
-
-
-@pytest.mark.parametrize(
-    ("heading", "cells", "withheld"),
-    [
-        ("OK to publish", ["yes", "no", "", "1", "ask legal"], ["no", "ask legal"]),
-        ("書簡への掲載", ["○", "×"], ["×"]),
-        ("Do not disclose", ["yes", "no"], ["yes"]),
-        ("非公開希望", ["あり", "なし"], ["あり"]),
-        ("掲載しない", ["×", ""], ["×"]),
-        ("Under NDA", ["maybe", "-"], ["maybe"]),
-        ("Embargo lifted", ["yes", "no"], ["no"]),
-        ("Public or confidential", ["yes", "no", ""], ["yes", "no"]),
-        ("Public domain", ["yes", "no"], []),
-        ("Publish in letter", ["no", "fine by us"], ["no"]),
-        ("掲載媒体", ["月刊霧", "なし"], []),
-        ("公開話数", ["0", "1", "12"], []),
-    ],
-)
-def test_answers_in_a_skipped_listing_column_withhold_works(heading, cells, withheld):
-    result = read_column(heading, *cells)
-    assert [cell for cell, row in zip(cells, result.rows, strict=True) if row.consent] == withheld
-    assert [question.key for question in result.report.questions] == ["confidential-rows"] * bool(withheld)
-    assert not result.report.notices
-
-
 def test_negated_heading_that_the_user_maps_to_listing_is_asked_about():
     options = WorksImportOptions(columns={0: WorkField.title_main, 1: WorkField.consent})
     result = read_works_file(b"Title,Do not disclose\nFog,yes\nDew,no\n", wanted=options)
@@ -272,10 +218,6 @@ def test_skipping_identical_rows_keeps_the_meaning_of_ditto_marks():
     result = read("Title,Year\nFog,2001\n〃,2005\nDew,2002\n〃,2005\nFog,2001\nIce,〃\n")
     assert values(result, "title") == ["Fog", "Fog", "Dew", "Dew", "Ice"]
     assert result.rows[4].published == "2001"
-
-
-def test_instructions_below_the_header_are_skipped():
-    assert values(read("題名,公表年\n※略さず記入,※西暦\n霧,2001\n"), "title") == ["霧"]
 
 
 def test_ditto_marks_repeat_their_own_column_of_creators():

@@ -1,0 +1,149 @@
+"""The preview asks a signer or staff about a list's doubtful lines, and stores the answers."""
+
+import io
+import json
+import zlib
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.audit.models import LogEntry
+from portal.core.errors import Conflict
+from portal.drafting.models import Comment
+from portal.signoffs.answers.participation import adopt_upload
+from portal.signoffs.signed_works.earlier_lists import provide_list
+from portal.works.formats.spreadsheet import read_works_file
+from portal.works.lists.service import get_draft_works
+from portal.works.lists.uploads import get_upload_preview
+from portal.works.models import Upload
+from tests.application.html_checks import ValidatingClient
+from tests.identity.pages import small_app
+from tests.signoffs.requests.helpers import open_vote, send_request
+from tests.signoffs.scenario import build_scenario, start_of_minute
+from tests.signoffs.views.browsing import Page
+from tests.support.scenarios.voting_site import Site
+
+REMARK = "We will send the rest next week"
+REQUEST = "Please do not publish the last one"
+SHEET = f"Title\nFog\nProject Nine\n{REQUEST}\nWren (confidential)\nN/A\n"
+
+
+@pytest.fixture
+def site(tmp_path, database):
+    app = small_app(tmp_path / "data")
+    app.test_client_class = ValidatingClient
+    site = Site(app, open_vote(build_scenario(at=start_of_minute())))
+    send_request(site.scenario)
+    return site
+
+
+def scope(site):
+    return {"campaign_id": site.scenario.campaign_id, "member_id": site.scenario.member_ids[0]}
+
+
+def upload(page, text):
+    return page.press("Upload", file=(io.BytesIO(text.encode()), "works.csv"))
+
+
+def upload_as_company(site, text):
+    client = site.client(site.member(0))
+    return upload(Page(client, client.get(f"/rounds/{site.scenario.round.id}/works")), text)
+
+
+def choose(page, answers):
+    """Return the fields that give the *answers*, by the text of each line or title."""
+    fields = {}
+    for text, answer in answers.items():
+        path = "//fieldset[legend=$text]//input/@name | //input[@id=//label[.=$text]/@for]/@name"
+        fields[page.html.xpath(path, text=text)[0]] = answer
+    return fields
+
+
+def get_listings(site):
+    return {row.title: row.consent for row in db.read(get_draft_works, site.member(0), **scope(site))}
+
+
+def list_comments():
+    return db.fetch(lambda session: session.scalars(sa.select(Comment.text)).all())
+
+
+@pytest.mark.both_databases
+def test_list_waits_for_its_answers_which_are_not_asked_for_again(site):
+    page = upload_as_company(site, SHEET)
+    assert not page.html.xpath("//*[@id='line-questions']//input[@checked]")
+    assert "Submit this list" not in page.text
+    shown = db.read(get_upload_preview, site.member(0), **scope(site)).upload.id
+    with pytest.raises(Conflict, match="Answer the questions"):
+        db.run(adopt_upload, site.member(0), letter_id=site.scenario.letter_id, shown=shown)
+
+    answers = choose(page, {"Wren (confidential)": "list", "Project Nine": "withhold"})
+    page.press("Leave them out", **answers).press("Submit this list")
+    expected = {"Fog": None, "Project Nine": "withheld", "Wren (confidential)": None}
+    assert (get_listings(site), list_comments()) == (expected, [])
+
+    upload_as_company(site, SHEET).press("Submit this list")
+    assert get_listings(site) == expected
+
+
+@pytest.mark.integration
+def test_answer_that_was_changed_but_not_saved_is_previewed_first(site):
+    page = upload_as_company(site, SHEET).press("List them")
+    page = page.press("Submit this list", **choose(page, {"Wren (confidential)": "withhold"}))
+    assert get_listings(site) == {}
+    page.press("Submit this list")
+    assert get_listings(site)["Wren (confidential)"] == "withheld"
+
+
+@pytest.mark.integration
+def test_earlier_restriction_needs_no_question(site):
+    upload_as_company(site, "Title,Listing\nWren (confidential),withheld\n").press("Submit this list")
+    page = upload_as_company(site, "Title\nFog\nWren (confidential)\n")
+    assert not page.html.xpath("//*[@id='line-questions']")
+    page.press("Submit this list")
+    assert get_listings(site) == {"Fog": None, "Wren (confidential)": "withheld"}
+
+
+@pytest.mark.integration
+def test_left_out_remarks_reach_staff_once(site):
+    for text, button in [
+        (f"Title\nFog\n{REMARK}\nN/A\n", "Submit this list"),
+        (f"Title\nDew\n{REMARK}\nOur backlist is attached\nNone\n", "Update list"),
+    ]:
+        upload_as_company(site, text).press("Leave them out").press(button)
+        open_path = f"/rounds/{site.scenario.round.id}/works"
+        site.post(site.member(0), open_path, do="edit")
+    assert sorted(list_comments()) == ["Our backlist is attached", REMARK]
+    assert list(get_listings(site)) == ["Fog", "Dew"]
+
+
+@pytest.mark.integration
+def test_upload_that_was_stored_without_questions_opens(site):
+    page = upload_as_company(site, "Title\nFog\n")
+
+    def remove_questions(session, _act):
+        row = session.scalars(sa.select(Upload)).one()
+        content = json.loads(zlib.decompress(row.content))
+        del content["doubts"]
+        row.content = zlib.compress(json.dumps(content).encode())
+
+    db.run(remove_questions, site.member(0))
+    page.open(page.path).press("Submit this list")
+    assert get_listings(site) == {"Fog": None}
+
+
+def test_staff_record_that_the_company_said_to_list_a_marked_line(site):
+    text = "Title\nFog\nWren (confidential)\nN/A\n"
+    result = read_works_file(text.encode())
+    with pytest.raises(Conflict, match="Answer the questions"):
+        db.run(provide_list, site.scenario.staff, **scope(site), rows=result.rows, doubts=result.doubts)
+
+    client = site.client(site.scenario.staff)
+    path = "/campaigns/{campaign_id}/works/members/{member_id}/add".format(**scope(site))
+    page = upload(Page(client, client.get(path)), text)
+    page = page.press("List them", **choose(page, {"N/A": "omit"}))
+    assert "Submit this list" not in page.text
+    page.press("Save answers", **choose(page, {"Wren (confidential)": "cleared"})).press("Submit this list")
+    assert get_listings(site) == {"Fog": None, "Wren (confidential)": None}
+    kinds = db.fetch(lambda session: session.scalars(sa.select(LogEntry.kind)).all())
+    assert kinds.count("works:list:cleared") == 1
