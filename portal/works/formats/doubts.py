@@ -109,11 +109,9 @@ class Doubts:
 
     def without_withheld(self, lines: Collection[int]) -> Doubts:
         """Stop asking about the *lines* that a Listing column or an earlier restriction withholds."""
-        return replace(
-            self,
-            lines=tuple(line for line in self.lines if line.answer or line.line not in lines),
-            others=tuple(other for other in self.others if other[2] or other[0] not in lines),
-        )
+        asked = tuple(line for line in self.lines if line.answer or line.line not in lines)
+        others = (other for other in self.others if other[2] or (asked and other[0] not in lines))
+        return replace(self, lines=asked, others=tuple(others))
 
     def as_json(self) -> dict[str, Any]:
         """Serialize for storage. `doubts_from_json` is the inverse."""

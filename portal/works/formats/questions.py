@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import compress
+from itertools import compress, filterfalse
 from typing import Final
 
 from portal.core.digest import digest_of
@@ -24,6 +25,7 @@ from portal.works.formats.listing_columns import UNRELATED, find_doubtful_column
 NOT_A_WORK: Final = msg("Left out as not a work")
 MAX_OTHER_TITLES: Final = 2_000
 """Number of titles that are offered for withholding. Later ones are chosen by line number."""
+_LINK: Final = re.compile(r"https?://[!-~]+")
 _SAMPLE_SIZE: Final = 1_000
 _MAX_TEXT_LENGTH: Final = 500
 
@@ -120,10 +122,11 @@ def _find_marked_titles(table: MappedTable, marks: Mapping[int, list[str]]) -> d
 
 
 def _find_marked_cells(grid: Grid, table: MappedTable, covered: Collection[int]) -> dict[int, list[str]]:
-    """Return the cells that have a mark, by line. The Listing column is an answer, not a mark."""
+    """Return the cells that have a mark, by line. Links and the Listing column have none."""
     cells: dict[int, list[str]] = {}
     for position, (column, key) in enumerate(zip(grid.columns, table.layout.fields, strict=True)):
-        if key != WorkField.consent and position not in covered and (marks := find_marks(column)):
+        is_searched = key != WorkField.consent and position not in covered
+        if is_searched and (marks := find_marks(filterfalse(_LINK.fullmatch, set(column)))):
             for line, text in compress(zip(grid.lines, column, strict=True), map(marks.__contains__, column)):
                 cells[line] = list(dict.fromkeys([*cells.get(line, ()), text.strip()]))
     return cells

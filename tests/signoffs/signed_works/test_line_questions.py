@@ -51,13 +51,14 @@ def upload_as_company(site, text):
     return upload(Page(client, client.get(f"/rounds/{site.scenario.round.id}/works")), text)
 
 
-def choose(page, answers):
-    """Return the fields that give the *answers*, by the text of each line or title."""
-    fields = {}
-    for text, answer in answers.items():
+def answer(page, button, answers=None):
+    """Press a button after giving the *answers*, by the text of each line or title."""
+    controls = page.html.xpath("//*[@id='line-questions']//input[@checked or @type='hidden']")
+    fields = {control.name: control.get("value") for control in controls}
+    for text, value in (answers or {}).items():
         path = "//fieldset[legend=$text]//input/@name | //input[@id=//label[.=$text]/@for]/@name"
-        fields[page.html.xpath(path, text=text)[0]] = answer
-    return fields
+        fields[page.html.xpath(path, text=text)[0]] = value
+    return page.press(button, **fields)
 
 
 def get_listings(site):
@@ -77,8 +78,8 @@ def test_list_waits_for_its_answers_which_are_not_asked_for_again(site):
     with pytest.raises(Conflict, match="Answer the questions"):
         db.run(adopt_upload, site.member(0), letter_id=site.scenario.letter_id, shown=shown)
 
-    answers = choose(page, {"Wren (confidential)": "list", "Project Nine": "withhold"})
-    page.press("Leave them out", **answers).press("Submit this list")
+    page = answer(page, "Leave them out", {"Wren (confidential)": "list", "Project Nine": "withhold"})
+    answer(page, "Submit this list")
     expected = {"Fog": None, "Project Nine": "withheld", "Wren (confidential)": None}
     assert (get_listings(site), list_comments()) == (expected, [])
 
@@ -88,8 +89,8 @@ def test_list_waits_for_its_answers_which_are_not_asked_for_again(site):
 
 @pytest.mark.integration
 def test_answer_that_was_changed_but_not_saved_is_previewed_first(site):
-    page = upload_as_company(site, SHEET).press("List them")
-    page = page.press("Submit this list", **choose(page, {"Wren (confidential)": "withhold"}))
+    page = answer(upload_as_company(site, SHEET), "List them")
+    page = answer(page, "Submit this list", {"Wren (confidential)": "withhold"})
     assert get_listings(site) == {}
     page.press("Submit this list")
     assert get_listings(site)["Wren (confidential)"] == "withheld"
@@ -110,7 +111,7 @@ def test_left_out_remarks_reach_staff_once(site):
         (f"Title\nFog\n{REMARK}\nN/A\n", "Submit this list"),
         (f"Title\nDew\n{REMARK}\nOur backlist is attached\nNone\n", "Update list"),
     ]:
-        upload_as_company(site, text).press("Leave them out").press(button)
+        answer(answer(upload_as_company(site, text), "Leave them out"), button)
         open_path = f"/rounds/{site.scenario.round.id}/works"
         site.post(site.member(0), open_path, do="edit")
     assert sorted(list_comments()) == ["Our backlist is attached", REMARK]
@@ -141,9 +142,9 @@ def test_staff_record_that_the_company_said_to_list_a_marked_line(site):
     client = site.client(site.scenario.staff)
     path = "/campaigns/{campaign_id}/works/members/{member_id}/add".format(**scope(site))
     page = upload(Page(client, client.get(path)), text)
-    page = page.press("List them", **choose(page, {"N/A": "omit"}))
+    page = answer(page, "List them", {"N/A": "omit"})
     assert "Submit this list" not in page.text
-    page.press("Save answers", **choose(page, {"Wren (confidential)": "cleared"})).press("Submit this list")
+    answer(answer(page, "Save answers", {"Wren (confidential)": "cleared"}), "Submit this list")
     assert get_listings(site) == {"Fog": None, "Wren (confidential)": None}
     kinds = db.fetch(lambda session: session.scalars(sa.select(LogEntry.kind)).all())
     assert kinds.count("works:list:cleared") == 1
