@@ -242,9 +242,9 @@ def delete_row(campaign_id: str, number: int) -> ResponseReturnValue:
 def redirect_to_list_with_undo(sentence: LazyMessage, act: Actor, campaign_id: str) -> ResponseReturnValue:
     """Redirect to the list with a confirmation message and an undo button."""
     view = db.read(get_works_list, act, **member_scope(act, campaign_id))
-    undo_url = url_for(".undo", campaign_id=campaign_id)
+    undo_url = url_for("works.undo", campaign_id=campaign_id)
     return flash_undo_and_redirect(
-        sentence, undo_url, {"version": str(view.version)}, ".show", campaign_id=campaign_id
+        sentence, undo_url, {"version": str(view.version)}, "works.show", campaign_id=campaign_id
     )
 
 
