@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
 
 from sqlalchemy.orm import Session
@@ -26,7 +25,7 @@ from portal.signoffs.requests.stage import build_round_stage
 from portal.signoffs.rounds.frame import build_consent_texts, build_frame
 from portal.signoffs.rounds.opening import add_to_roll
 from portal.signoffs.rounds.queries import get_roll, get_roll_line, list_letter_rounds
-from portal.works.fields.work import WorkRow
+from portal.signoffs.signed_works.typed_questions import TypedWorks
 
 
 def preview_late_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
@@ -44,7 +43,7 @@ def preview_late_round(session: Session, act: Actor, *, round_id: str) -> RoundV
 
 
 def record_late_answer[T](
-    session: Session, act: Actor, record: Recorder[T], rows: Sequence[WorkRow], entry: OfflineEntry
+    session: Session, act: Actor, record: Recorder[T], works: TypedWorks, entry: OfflineEntry
 ) -> T:
     """Call `record_with_works` in the letter's supplement, opening that and adding the company if needed.
 
@@ -71,7 +70,7 @@ def record_late_answer[T](
         add_to_roll(session, act, round_id=view.id, member_id=member_id, notify=False)
     _move_latest_request(session, issued, view, member_id)
     entry = replace(entry, round_id=view.id, shown=replace(entry.shown, frame=view.frame_digest))
-    return record_with_works(session, act, record, rows, entry)
+    return record_with_works(session, act, record, works, entry)
 
 
 def _move_latest_request(session: Session, issued: RoundView, view: RoundView, member_id: str) -> None:

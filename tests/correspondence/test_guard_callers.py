@@ -33,6 +33,7 @@ from portal.signoffs.offline.service import record_offline_answer
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.rounds.deferral import DeferredSignoff
 from portal.signoffs.rounds.opening import add_to_roll
+from portal.signoffs.signed_works.typed_questions import TypedWorks
 from tests.signoffs.scenario import CONSENTS
 from tests.support.arguments import make_offline_entry
 from tests.support.queued_mail import list_mail
@@ -158,7 +159,7 @@ def test_late_approval_is_not_recorded_for_a_company_that_has_since_declined(iss
     staff = scenario.at(scenario.staff, at + timedelta(hours=2))
     view = db.read(preview_late_round, staff, round_id=issued.round.id)
     recorder = partial(record_offline_answer, files=MemoryFileStore())
-    record = partial(db.run, record_late_answer, staff, recorder, [])
+    record = partial(db.run, record_late_answer, staff, recorder, TypedWorks())
     enter = partial(
         make_offline_entry,
         round_id=issued.round.id,

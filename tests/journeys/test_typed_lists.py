@@ -1,4 +1,4 @@
-"""Signers on phones correct a title after signing, and sign a long list after closing the page."""
+"""Signers on phones answer a question, correct a title after signing, and sign a long list after closing the page."""
 
 import pytest
 
@@ -53,7 +53,9 @@ def test_corrected_and_long_lists_are_sealed(start):
 
     member = journey.sign_in_with_code(signed_in)
     member.press("Review and sign")
-    approve(journey, member, "Paper Mooon")
+    approve(journey, member, "Paper Mooon\nSee attached")
+    member.page.get_by_label(member.translate("Leave it out: not a work")).check()
+    member.press("Sign with these details")
     member.press("Change list")
     correct(member, "Mooon", "Moon")
 
@@ -69,4 +71,4 @@ def test_corrected_and_long_lists_are_sealed(start):
 
     text = journey.countersign(secretary, subject="ountersign")
     assert all(title in text for title in ("Bluff Oysters", "Night Ferry", "Paper Moon"))
-    assert "Oyters" not in text
+    assert not any(line in text for line in ("Oyters", "See attached"))

@@ -52,6 +52,7 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds import closing
 from portal.signoffs.sign_on import supporters
 from portal.signoffs.sign_on.names import propose_name
+from portal.signoffs.signed_works.typed_questions import TypedWorks
 from portal.signoffs.voiding import service as voiding
 from portal.works.fields.work import WorkRow
 from portal.works.submissions.review import return_submission
@@ -108,7 +109,9 @@ def record_typed_works(scenario, shown):
             key=new_id(),
             shown=shown,
         )
-        typed_works.record_with_works(session, act, lambda *_: None, [WorkRow("Paper Harbour")], entry)
+        typed_works.record_with_works(
+            session, act, lambda *_: None, TypedWorks(["Sun"], [WorkRow("Sun")]), entry
+        )
 
     db.run(record, scenario.staff)
 

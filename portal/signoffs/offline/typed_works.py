@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
 
 import sqlalchemy as sa
@@ -20,21 +19,24 @@ from portal.signoffs.offline.models import OfflineAnswer
 from portal.signoffs.preconditions import get_current_submission, require_current, require_open
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
 from portal.signoffs.signed_works.earlier_lists import provide_list
-from portal.signoffs.signed_works.signing_list import select_new_works
-from portal.works.fields.work import WorkRow
+from portal.signoffs.signed_works.signing_list import merge_titles
+from portal.signoffs.signed_works.typed_questions import TypedWorks
+from portal.works.lists.saved_answers import accept_answers
 from portal.works.submissions.service import load_submission_rows
 
 
 def record_with_works[T](
-    session: Session, act: Actor, record: Recorder[T], rows: Sequence[WorkRow], entry: OfflineEntry
+    session: Session, act: Actor, record: Recorder[T], works: TypedWorks, entry: OfflineEntry
 ) -> T:
-    """Add *rows* to the list that was shown, and call *record* with an *entry* that covers the new list.
+    """Add *works* to the list that was shown, and call *record* with an *entry* that covers the new list.
 
-    Raises `Conflict` if the company has its own list.
+    Raises `Conflict` if the company has its own list, or if a question about the works is open.
     """
-    if not rows:
+    if works.titles:
+        require_permission(act, Permission.answer_record)
+        accept_answers(session, act, entry.member_id, works.doubts, by_staff=True)
+    if not works.rows:
         return record(session, act, entry)
-    require_permission(act, Permission.answer_record)
     round_id, member_id = entry.round_id, entry.member_id
     campaign_id = drafting.load_letter(session, get_round_row(session, round_id).letter_id).campaign_id
     campaigns.lock_campaign(session, campaign_id)  # Before the round, as everywhere.
@@ -47,7 +49,7 @@ def record_with_works[T](
     assert entry.shown is not None  # A withdrawal has no works.
     require_current(view, current, entry.shown)
     listed = list(load_submission_rows(session, current.id)) if current.id else []
-    if new := select_new_works(session, campaign_id, member_id, rows, [row.title for row in listed]):
-        added = provide_list(session, act, campaign_id=campaign_id, member_id=member_id, rows=listed + new)
+    if (rows := merge_titles(listed, works.rows)) != listed:
+        added = provide_list(session, act, campaign_id=campaign_id, member_id=member_id, rows=rows)
         entry = replace(entry, shown=replace(entry.shown, submission=added.digest))
     return record(session, act, replace(entry, with_list=True))

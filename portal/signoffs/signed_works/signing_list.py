@@ -5,13 +5,14 @@ from __future__ import annotations
 import unicodedata
 from collections import Counter
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Actor
+from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.discussion.comments import has_written
 from portal.signoffs.answers.confirmation import find_list_to_offer
@@ -25,13 +26,14 @@ from portal.signoffs.answers.participation import (
 from portal.signoffs.models import Round
 from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.signed_works.earlier_lists import copy_earlier_list
+from portal.signoffs.signed_works.typed_questions import TypedWorks
 from portal.signoffs.signed_works.typed_titles import split_quoted_titles, strip_list_markers
 from portal.works.dto import ListView
 from portal.works.fields.columns import WorkField
 from portal.works.fields.validation import WorkColumns, parse_work_columns
-from portal.works.fields.work import WorkRow
+from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.lists import service as lists
-from portal.works.lists.earlier_restrictions import inherit_listings
+from portal.works.lists.saved_answers import accept_answers
 from portal.works.lists.signed import explain_list_lock
 from portal.works.submissions.service import submit_list
 
@@ -53,19 +55,17 @@ class ListEntry:
 
     ``shown`` is the digest of the submission, or the version of the saved list, that the form displayed.
     ``earlier_id`` is the submission from another case that the signer chose to reuse.
-    ``left_out`` has the typed titles that the signer saw left out and did not keep.
+    ``works`` has the typed ``titles``, with the signer's answers about them.
     ``earlier_left_out`` has the keys of the reused works that the signer unticked.
     ``awaits_offer`` means that the form could not show an earlier list.
-    ``remarks`` has the left-out lines that go to staff as a comment.
     """
 
     titles: str
     shown: str
     earlier_id: str
-    left_out: Collection[str] = ()
+    works: TypedWorks = field(default_factory=TypedWorks)
     earlier_left_out: Collection[str] = ()
     awaits_offer: bool = False
-    remarks: str = ""
 
 
 def parse_titles(text: str) -> list[WorkRow]:
@@ -126,7 +126,7 @@ def submit_entry(session: Session, act: Actor, *, round_id: str, entry: ListEntr
     if stage.round_id != round_id or not stage.is_open(act.at) or not stage.collects_works:
         return None
     campaign_id, member_id = stage.campaign_id, act.member_id or ""
-    rows = [row for row in parse_titles(entry.titles) if row.title not in entry.left_out]
+    rows = accept_typed_works(session, act, entry.works)
     if not (rows or entry.earlier_id or lists.read_list(session, campaign_id, member_id)):
         return None
     if not (rows or entry.earlier_id) and explain_list_lock(session, act, campaign_id):
@@ -159,6 +159,14 @@ def submit_entry(session: Session, act: Actor, *, round_id: str, entry: ListEntr
     return submit_list(session, act, campaign_id=campaign_id, member_id=member_id, consent=consent).digest
 
 
+def accept_typed_works(session: Session, act: Actor, works: TypedWorks) -> Sequence[WorkRow]:
+    """Store the company's answers about its titles, and return the rows. Raises `Conflict` if one is open."""
+    if works.doubts:
+        require_permission(act, Permission.works_upload, member_id=act.member_id)
+        accept_answers(session, act, act.member_id or "", works.doubts)
+    return works.rows
+
+
 def send_remarks(session: Session, act: Actor, *, round_id: str, text: str) -> None:
     """Add *text* as a comment on the whole letter for staff, unless an earlier attempt to answer did so."""
     revision = drafting.load_revision(session, take_part(session, act, round_id=round_id).revision_id)
@@ -178,24 +186,27 @@ def _omits_earlier_works(session: Session, act: Actor, round_id: str, rows: Sequ
 
 
 def _add_works(session: Session, act: Actor, saved: ListView, rows: Sequence[WorkRow]) -> bool:
-    """Add the titles that the list lacks. Return False if none."""
+    """Add the titles that the list lacks, and withhold any as answered. Return False if nothing changes."""
     campaign_id, member_id = saved.campaign_id, saved.member_id
-    draft = lists.get_draft_works(session, act, campaign_id=campaign_id, member_id=member_id)
-    new = select_new_works(session, campaign_id, member_id, rows, draft.fields["title"])
-    if new:
-        lists.reopen_list(session, act, campaign_id=campaign_id, member_id=member_id)
-        lists.replace_rows(session, act, campaign_id=campaign_id, member_id=member_id, rows=new, add=True)
-    return bool(new)
+    listed = list(lists.get_draft_works(session, act, campaign_id=campaign_id, member_id=member_id))
+    if (merged := merge_titles(listed, rows)) == listed:
+        return False
+    add = merged[: len(listed)] == listed
+    lists.reopen_list(session, act, campaign_id=campaign_id, member_id=member_id)
+    changed = merged[len(listed) :] if add else merged
+    lists.replace_rows(session, act, campaign_id=campaign_id, member_id=member_id, rows=changed, add=add)
+    return True
 
 
-def select_new_works(
-    session: Session, campaign_id: str, member_id: str, rows: Sequence[WorkRow], titles: Sequence[str]
-) -> list[WorkRow]:
-    """Return the *rows* that are not among *titles*, with any restriction that they last had."""
-    listed = {part for title in titles for part in _normalize_title(title)}
-    consents = inherit_listings(session, campaign_id, member_id, WorkColumns.from_rows(rows))
+def merge_titles(listed: Sequence[WorkRow], typed: Sequence[WorkRow]) -> list[WorkRow]:
+    """Return the *listed* works and then the new *typed* ones. A title withheld in *typed* is so in both."""
+    withheld = {_normalize_title(row.title) for row in typed if row.consent == WorkListing.withheld}
+    titles = [_normalize_title(row.title) for row in listed]
+    known = {part for title in titles for part in title}
     return [
-        replace(row, consent=consent)
-        for row, consent in zip(rows, consents, strict=True)
-        if not listed.issuperset(_normalize_title(row.title))
+        *(
+            replace(row, consent=WorkListing.withheld) if title in withheld else row
+            for row, title in zip(listed, titles, strict=True)
+        ),
+        *(row for row in typed if not known.issuperset(_normalize_title(row.title))),
     ]

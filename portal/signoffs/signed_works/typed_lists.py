@@ -18,7 +18,7 @@ from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.dto import ReceiptView
 from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.signed_works import signing_list
-from portal.signoffs.signed_works.typed_titles import MAX_TYPED_LINES, is_doubtful, is_too_long
+from portal.signoffs.signed_works.typed_titles import MAX_TYPED_LINES, is_too_long
 from portal.works.lists import service as lists
 from portal.works.models import ListState
 from portal.works.submissions.latest import get_latest_submission
@@ -46,7 +46,7 @@ def find_typed_list(session: Session, act: Actor, campaign_id: str) -> TypedList
         return None
     rows = lists.get_draft_works(session, act, campaign_id=campaign_id, member_id=member_id)
     titles = rows.fields["title"]
-    if is_too_long(titles) or any(map(is_doubtful, titles)):
+    if is_too_long(titles):
         return None
     try:
         parsed = signing_list.parse_titles(text := "\n".join(titles))
@@ -92,14 +92,13 @@ def _replace_list(session: Session, act: Actor, round_id: str, entry: signing_li
     current = find_typed_list(session, act, campaign_id)
     if current is None or current.digest != entry.shown:
         raise signing_list.UnseenListError
-    rows = [row for row in signing_list.parse_titles(entry.titles) if row.title not in entry.left_out]
+    rows = signing_list.accept_typed_works(session, act, entry.works)
     if not rows:
         message = msg(
             "Enter at least one title. To list no works, choose “Nobody” under “What you agree to”."
         )
         raise ValidationError([FieldError("works_titles", message)])
-    if "\n".join(row.title for row in rows) != current.text:
-        rows = signing_list.select_new_works(session, campaign_id, member_id, rows, ())
+    if "\n".join(row.title for row in rows) != current.text or any(row.consent for row in rows):
         lists.reopen_list(session, act, campaign_id=campaign_id, member_id=member_id)
         lists.replace_rows(session, act, campaign_id=campaign_id, member_id=member_id, rows=rows)
         submit_list(session, act, campaign_id=campaign_id, member_id=member_id, consent=consent)

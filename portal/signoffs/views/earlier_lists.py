@@ -115,14 +115,16 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
     db.fetch(require_collects_works, campaign_id)
     files = PendingUploadStore(current_temp_files()).get_staff_list_store(member_id)
     digest, earlier_id, result = request.form.get("stored", ""), request.form.get("list", ""), None
+    typed_choices = None
     with form.catch_errors(PortalError, inline=False):
         if (titles := request.form.get("works_titles", "")).strip():
-            digest = files.put(_convert_titles(titles))
+            data, typed_choices = _convert_titles(titles)
+            digest = files.put(data)
         if not digest and not earlier_id and form.validate_on_submit():
             digest = files.put(form.file.data.read(MAX_BYTES + 1))
             form.file.data.close()
         if digest:
-            result = _read_file(form, files, digest, campaign_id, member_id)
+            result = _read_file(form, files, digest, campaign_id, member_id, typed_choices)
         is_ready = result and not result.left_out and not form.problems and request.form.get("do") == "submit"
         if has_changed_preview():
             if is_ready:
@@ -159,19 +161,21 @@ def provide_works(campaign_id: str, member_id: str) -> ResponseReturnValue:
     return page, form.status_code
 
 
-def _convert_titles(text: str) -> bytes:
-    """Return titles or a pasted table as a file, so that they get its preview and earlier restrictions."""
+def _convert_titles(text: str) -> tuple[bytes, ImportChoices | None]:
+    """Return titles or a pasted table as a file, so that they get its preview, and any choices for it."""
     try:
         rows = parse_titles(text)
     except PastedTableError:
-        return text.encode()
-    return spreadsheet.write_title_table(row.title for row in rows)
+        return text.encode(), None
+    return spreadsheet.write_title_table(
+        row.title for row in rows
+    ), spreadsheet.TITLE_TABLE_OPTIONS.as_choices()
 
 
 def _read_file(
-    form: Form, files: FileStore, digest: str, campaign_id: str, member_id: str
+    form: Form, files: FileStore, digest: str, campaign_id: str, member_id: str, given: ImportChoices | None
 ) -> spreadsheet.ReadResult:
-    """Read the stored file with the posted settings or, if they are invalid, with the previous ones."""
+    """Read the stored file with the *given* or posted settings or, if they are invalid, the previous ones."""
     try:
         data = files.get(digest)
     except (NotFound, ValueError) as error:
@@ -191,4 +195,4 @@ def _read_file(
         choices = imports.read_import_choices(request.form, WORKS_SCHEMA)
         if has_line_answers():
             choices = read_line_answers(choices, read(shown).doubts, by_staff=True)
-    return read(choices)
+    return read(given or choices)

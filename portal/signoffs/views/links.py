@@ -8,6 +8,7 @@ a temporary file, until the code is accepted.
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial, wraps
 
 from flask import redirect, render_template, request, session, url_for
@@ -34,6 +35,7 @@ from portal.signoffs.forms.links import (
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.case import find_signed_supplement
 from portal.signoffs.requests.dto import LinkView
+from portal.signoffs.signed_works.signing_list import PastedTableError
 from portal.signoffs.views import drafts, link_auth
 from portal.signoffs.views.answers import (
     comment,
@@ -43,7 +45,7 @@ from portal.signoffs.views.answers import (
     wants_to_edit,
 )
 from portal.signoffs.views.base import bp
-from portal.signoffs.views.signing_list import read_typed_works
+from portal.signoffs.views.typed_works import read_typed_rows
 from portal.signoffs.views.works import respond_to_upload
 from portal.table_imports.spreadsheets.table import MAX_BYTES
 from portal.web.access import public
@@ -201,7 +203,8 @@ def _render_if_rejected(link_view: LinkView, token: str, form: LinkForm) -> Resp
     """Redisplay the letter if the answer would be rejected, as when the letter has changed."""
     try:
         if form.task.data == LinkTask.sign:
-            read_typed_works(form)
+            with suppress(PastedTableError):  # It gets a preview after the code.
+                read_typed_rows(form)
             submitted, needs_title = (
                 form.read_submitted(link_view.round_id or ""),
                 "needs_title" in request.form,

@@ -57,7 +57,7 @@ from portal.signoffs.rounds.queries import get_roll, get_roll_line
 from portal.signoffs.rounds.signed_names import apply_current_names, apply_signed_names
 from portal.signoffs.signed_works.confirmation import awaits_titles
 from portal.signoffs.signed_works.list_summary import find_signable_list
-from portal.signoffs.signed_works.signing_list import parse_titles
+from portal.signoffs.signed_works.typed_questions import TypedWorks
 from portal.signoffs.views.base import (
     bp,
     get_section_headings,
@@ -65,14 +65,14 @@ from portal.signoffs.views.base import (
     merge_form_errors,
     refresh_digest_fields,
 )
-from portal.signoffs.views.signing_list import read_typed_works
+from portal.signoffs.views.typed_works import needs_review, read_typed_works, review_typed_works
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect, flash_problem
 from portal.works.dto import SubmissionView
-from portal.works.fields.work import WorkRow
+from portal.works.formats.doubts import UNANSWERED
 from portal.works.submissions.reuse import has_own_list
 
 _T = TypeVar("_T")
@@ -167,7 +167,7 @@ class _RecordingUseCase(Protocol):
     """`record_with_works`, or a use case that calls it."""
 
     def __call__(
-        self, session: Session, act: Actor, record: Recorder[_T], rows: Sequence[WorkRow], entry: OfflineEntry
+        self, session: Session, act: Actor, record: Recorder[_T], works: TypedWorks, entry: OfflineEntry
     ) -> _T: ...
 
 
@@ -178,28 +178,32 @@ def submit_offline_form(
     use_case: _RecordingUseCase = record_with_works,
 ) -> ResponseReturnValue | None:
     """Record a submitted form and return the redirect, or else leave any errors on the form."""
-    if form.bind_to(round_id, member_id).validate_on_submit():
+    form.bind_to(round_id, member_id)
+    if "edit" not in request.args and form.validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound, inline=False):
             entry, files = form.read_entry(round_id, member_id), current_installation().files
-            rows = _read_works(form) if isinstance(form, OfflineAnswerForm) and form.approves else []
+            works = (
+                _read_works(form, round_id, member_id)
+                if isinstance(form, OfflineAnswerForm)
+                else TypedWorks()
+            )
             if form.confirm.data:
                 confirm = partial(offline.record_confirmed_answer, files=files, form_round_id=round_id)
-                return _report_confirmation(db.run(use_case, form.verify_step_up(), confirm, rows, entry))
+                return _report_confirmation(db.run(use_case, form.verify_step_up(), confirm, works, entry))
             recorder = partial(offline.record_offline_answer, files=files)
-            answer = db.run(use_case, current_actor(), recorder, rows, entry)
+            answer = db.run(use_case, current_actor(), recorder, works, entry)
             message = msg("The details you entered have been recorded and will take effect once confirmed.")
             return flash_and_redirect(message, "signoffs.heard_answer", heard_id=answer.id)
     return None
 
 
-def _read_works(form: OfflineAnswerForm) -> list[WorkRow]:
-    """Return the typed works, once staff have seen any lines that do not look like titles."""
-    typed = read_typed_works(form)
-    if typed.doubted and not typed.is_seen:
-        message = msg("Check the lines that are left out, then record the answer again.")
-        raise ValidationError([FieldError("works_titles", message)])
-    wanted = {*typed.titles, *typed.kept} - typed.unticked
-    return [row for row in parse_titles(form.works_titles.data or "") if row.title in wanted]
+def _read_works(form: OfflineAnswerForm, round_id: str, member_id: str) -> TypedWorks:
+    """Return the typed works, once staff have answered any questions about them."""
+    campaign_id = db.read(service.get_round, current_actor(), round_id=round_id).campaign_id
+    typed = read_typed_works(form, campaign_id, member_id, by_staff=True)
+    if needs_review(typed):
+        raise ValidationError([FieldError("works_titles", UNANSWERED)])
+    return typed
 
 
 def _report_confirmation(receipt: ReceiptView) -> ResponseReturnValue:
@@ -310,6 +314,7 @@ def render_record_page(
         featured=db.fetch(find_featured_sentence, view.campaign_id, view.frame, revision.document, member_id),
         has_list=has_list,
         takes_titles=has_schedule(view.frame) and not db.fetch(has_own_list, view.campaign_id, member_id),
+        typed=review_typed_works(form, view.campaign_id, member_id, by_staff=True),
         approves=form.approves,
         button_label=_BUTTON_LABELS[form.decision.data],
         changed_at=None if _is_first_version(view) else changed_at,

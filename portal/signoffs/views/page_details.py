@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 from zoneinfo import ZoneInfo
 
 from flask import request
@@ -31,6 +31,7 @@ from portal.signoffs.views.base import extensions_of, takes_part
 from portal.signoffs.views.company_names import current_issuer_names
 from portal.signoffs.views.link_auth import has_recent_code
 from portal.signoffs.views.related_letters import CaseLinks, load_case_links
+from portal.signoffs.views.typed_works import SHOWN_TITLES_FIELD
 from portal.signoffs.views.works_details import WorksDetails, load_works_details
 from portal.web.context import get_signed_in_user
 from portal.web.forms import StepUpPrompt
@@ -40,9 +41,6 @@ from portal.web.installation import current_settings
 if TYPE_CHECKING:
     from portal.home.views.other_roles import OtherRoleTask
     from portal.letters.signer_summary import LetterWithdrawal, SignerSummary
-
-_REVIEW_FIELDS: Final = ("shown_lines", "title_boxes")
-"""Posted once the signer has been asked about the typed lines."""
 
 
 @dataclass(frozen=True)
@@ -92,7 +90,7 @@ def load_page_details(act: Actor, page: SigningPage, form: SignoffForm) -> PageD
     correction = answer.correction
     amendments = correction.since if correction and not correction.answer.is_supporter else ()
     notes = page.since.notes if page.since and page.is_open and is_member else ()
-    reviews = any(map(request.form.get, _REVIEW_FIELDS)) or request.form.get("do") == "prepare"
+    reviews = SHOWN_TITLES_FIELD in request.form or request.form.get("do") == "prepare"
     awaits_role = _awaits_role(act, page)
     link = page.request if isinstance(page.request, LinkView) else None
     asks_proof = own and ((page.can_answer and own.context.places) or page.asks_name)

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from flask import redirect, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import gettext
 
 from portal import db
 from portal.core.actor import Actor
-from portal.core.digest import digest_of
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
@@ -20,113 +17,29 @@ from portal.signoffs.answers.recording import is_answer_recorded
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.disclosure.matcher import TermKind
 from portal.signoffs.forms.answers import NO_LIST, SignoffForm
-from portal.signoffs.forms.offline import OfflineAnswerForm
 from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.service import get_round
 from portal.signoffs.signed_works import signing_list, typed_lists
 from portal.signoffs.signed_works.earlier_lists import copy_earlier_list
 from portal.signoffs.signed_works.list_summary import find_waiting_list
-from portal.signoffs.signed_works.typed_titles import (
-    is_confidential,
-    is_doubtful,
-    is_too_long,
-    is_withholding_request,
-    select_remarks,
-)
 from portal.signoffs.views.base import bp
+from portal.signoffs.views.typed_works import needs_review, read_typed_rows, read_typed_works
 from portal.web.context import current_actor
-from portal.web.forms import Form
 from portal.web.responses import flash_message
 from portal.works.claims.service import list_visible_claims
+from portal.works.formats.doubts import UNANSWERED
 from portal.works.lists.running_imports import find_own_import
 from portal.works.views.base import member_scope
 from portal.works.views.uploads import start_import
-
-
-@dataclass(frozen=True)
-class TypedWorks:
-    """The typed titles, and the signer's answer about the lines that may be confidential or not titles.
-
-    ``digest`` identifies the ``doubted`` lines. ``is_seen`` means that the submitted page showed them.
-    ``is_table`` means that the text has columns, and is left to `import_pasted_table`.
-    """
-
-    titles: list[str]
-    doubted: list[str]
-    digest: str
-    is_seen: bool
-    kept: frozenset[str]
-    is_table: bool = False
-    unticked: frozenset[str] = frozenset()
-
-    @property
-    def left_out(self) -> frozenset[str]:
-        """The lines that are not to be listed."""
-        return frozenset(self.doubted) - self.kept | self.unticked
-
-    @property
-    def remarks(self) -> str:
-        """The left-out lines that are passed on to staff."""
-        return "\n".join(line for line in select_remarks(self.doubted) if line not in self.kept)
-
-    @property
-    def has_confidential(self) -> bool:
-        """Whether a line marks a title as confidential or asks to withhold some."""
-        return any(map(is_confidential, self.doubted))
-
-    @property
-    def has_separators(self) -> bool:
-        """Whether a line may hold several titles. It stays one work, as many titles have a comma."""
-        return any(mark in title for title in self.titles for mark in ",;、，；")
-
-
-def read_typed_works(form: SignoffForm | OfflineAnswerForm) -> TypedWorks:
-    """Read the titles typed with an approval. Raises `ValidationError` if they cannot be listed."""
-    text = form.works_titles.data or "" if form.approves else ""
-    if is_too_long([line for line in text.splitlines() if line.strip()]):
-        message = msg(
-            "This list is too long to paste. Copy it into a spreadsheet, clear this field "
-            "and upload the file."
-        )
-        raise ValidationError([FieldError("works_titles", message)])
-    try:
-        titles = [row.title for row in signing_list.parse_titles(text)]
-    except signing_list.PastedTableError:
-        return TypedWorks([], [], "", is_seen=False, kept=frozenset(), is_table=True)
-    doubted = titles if any(map(is_withholding_request, titles)) else list(filter(is_doubtful, titles))
-    digest = digest_of(doubted)
-    is_seen = request.form.get("shown_lines") == digest
-    ticked = set(request.form.getlist("keep_line") if is_seen else ())
-    kept = frozenset(line for number, line in enumerate(doubted, 1) if str(number) in ticked)
-    titles = [title for title in titles if title not in doubted]
-    cleared = set(request.form.get("title_boxes", "").split()) - set(request.form)
-    unticked = frozenset(title for title in titles if cleared and _name_title_box(title) in cleared)
-    return TypedWorks(titles, doubted, digest, is_seen, kept, unticked=unticked)
-
-
-@bp.app_template_filter("title_box")
-def _name_title_box(title: str) -> str:
-    """Return the name of a title's checkbox, which stays the same if other lines are edited."""
-    return f"keep_{digest_of(title)[-12:]}"
-
-
-@bp.app_template_global()
-def review_typed_works(form: Form) -> TypedWorks | None:
-    """Return the typed works that sending the form would submit, if it is an answer and they are valid."""
-    try:
-        if isinstance(form, OfflineAnswerForm):
-            return read_typed_works(form)
-        return read_typed_works(form) if isinstance(form, SignoffForm) and form.shown_list.data else None
-    except ValidationError:
-        return None
 
 
 def drop_replaced_paste(round_id: str, form: SignoffForm) -> None:
     """Clear a pasted table or rejected text if the signer has chosen to upload a file instead."""
     upload_url = url_for("signoffs.upload_works", round_id=round_id)
     if request.form.get("task") == "works" or request.form.get("detour") == upload_url:
-        typed = review_typed_works(form)
-        if typed is None or typed.is_table:
+        try:
+            read_typed_rows(form)
+        except ValidationError:
             form.works_titles.data = form.replaces_list.data = ""
 
 
@@ -231,29 +144,28 @@ def _read_entry(
         return None
     if db.fetch(is_answer_recorded, round_id, act.member_id or "", form.key.data or ""):
         return None
-    typed = read_typed_works(form)
-    if typed.doubted and not typed.is_seen:
+    campaign_id = db.read(get_round, act, round_id=round_id).campaign_id
+    typed = read_typed_works(form, campaign_id, act.member_id or "")
+    if needs_review(typed):
         form.passkey.data = ""
         if signs:
             raise ConfirmationRequiredError
-        message = msg("Check the lines that are left out of your list, then send the answer again.")
-        raise ValidationError([FieldError("works_titles", message)])
+        raise ValidationError([FieldError("works_titles", UNANSWERED)])
     shown = form.replaces_list.data or form.shown_list.data or ""
     is_from_link = signs and form.earlier.data == UNSEEN
     return signing_list.ListEntry(
         form.works_titles.data or "",
         shown,
         earlier_id,
-        typed.left_out,
+        typed,
         earlier_left_out=unticked,
         awaits_offer=is_from_link and not form.works_choice.data,
-        remarks=typed.remarks,
     )
 
 
 def _send_remarks(act: Actor, round_id: str, entry: signing_list.ListEntry | None) -> None:
-    if entry and entry.remarks:
-        db.run(signing_list.send_remarks, act, round_id=round_id, text=entry.remarks[:MAX_REASON].strip())
+    if entry and (remarks := entry.works.doubts.comment):
+        db.run(signing_list.send_remarks, act, round_id=round_id, text=remarks[:MAX_REASON].strip())
 
 
 def _submit_entry(act: Actor, round_id: str, form: SignoffForm, *, signs: bool) -> str | None:
@@ -272,7 +184,7 @@ def _submit_entry(act: Actor, round_id: str, form: SignoffForm, *, signs: bool) 
 
 def report_repeated_titles(entry: signing_list.ListEntry) -> None:
     """Tell the signer if several typed lines became one work."""
-    if set(signing_list.list_repeated_titles(entry.titles)).difference(entry.left_out):
+    if {row.title for row in entry.works.rows}.intersection(signing_list.list_repeated_titles(entry.titles)):
         flash_message(msg("Lines with the same title are listed as one work."))
 
 

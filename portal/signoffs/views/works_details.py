@@ -19,7 +19,9 @@ from portal.signoffs.signed_works.earlier_lists import EarlierList, find_earlier
 from portal.signoffs.signed_works.list_summary import summarize_list
 from portal.signoffs.signed_works.signing_list import is_submitted_by_signing
 from portal.signoffs.signed_works.typed_lists import TypedList, find_typed_list
-from portal.signoffs.views.signing_list import TypedWorks, has_shared_works, review_typed_works
+from portal.signoffs.signed_works.typed_questions import TypedWorks
+from portal.signoffs.views.signing_list import has_shared_works
+from portal.signoffs.views.typed_works import review_typed_works
 from portal.works.dto import ListView
 from portal.works.fields.work import LISTING_LABELS, WorkListing
 from portal.works.lists.service import get_draft_page, get_works_list, read_list
@@ -40,7 +42,7 @@ class SavedList:
 
 @dataclass(frozen=True)
 class WorksDetails:
-    """The company's works. Without a code, only ``has_matches`` and ``typed`` are set."""
+    """The company's works. Without a code, only ``has_matches`` is set."""
 
     lock: LazyMessage | None = None
     """Why a reader who cannot sign cannot change the list."""
@@ -83,7 +85,9 @@ def load_works_details(act: Actor, page: SigningPage, form: SignoffForm, *, revi
         earlier=earlier,
         earlier_counts=db.fetch(earlier.count_works) if earlier and not earlier.replaces else {},
         replaced=db.read(find_typed_list, act, campaign_id) if replaces else None,
-        typed=review_typed_works(form) if has_fields and reviews else None,
+        typed=review_typed_works(form, campaign_id, page.line.member_id)
+        if own and has_fields and reviews
+        else None,
     )
 
 

@@ -271,16 +271,22 @@ def read_works_file(
     return result.settle_doubts()
 
 
+TITLE_TABLE_OPTIONS: Final = WorksImportOptions(
+    ReadOptions("utf-8", ","), head=-1, columns={0: WorkField.title_main}, is_interactive=True
+)
+"""Reads `write_title_table` without a header, so that its lines are numbered as they were typed."""
+
+
 def has_questions(titles: Sequence[str]) -> bool:
     """Return True if these *titles*, read as a table of one column, have a doubtful line."""
-    return bool(titles and read_works_file(write_title_table(titles)).doubts)
+    return bool(titles and read_works_file(write_title_table(titles), wanted=TITLE_TABLE_OPTIONS).doubts)
 
 
 def write_title_table(titles: Iterable[str]) -> bytes:
-    """Return a file of one column that `read_works_file` reads as these *titles*."""
+    """Return a file of one column that is read as these *titles* with `TITLE_TABLE_OPTIONS`."""
     output = io.StringIO()
-    csv.writer(output, quoting=csv.QUOTE_ALL).writerows([["Title"], *([title] for title in titles)])
-    return output.getvalue().encode("utf-8-sig")
+    csv.writer(output, quoting=csv.QUOTE_ALL).writerows([title] for title in titles)
+    return output.getvalue().encode()
 
 
 def _read_marked_rows(

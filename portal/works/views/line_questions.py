@@ -29,6 +29,11 @@ def has_line_answers() -> bool:
     return _SHOWN_FIELD in request.form
 
 
+def is_title_ticked(line: int) -> bool:
+    """Return True if the request withholds the title that was shown for *line*."""
+    return f"{_ANSWER_PREFIX}{TITLE_PREFIX}{line}" in request.form
+
+
 def read_line_answers(choices: ImportChoices, doubts: Doubts, *, by_staff: bool = False) -> ImportChoices:
     """Add the request's answers about the *doubts* that were shown. Raise `ValidationError`."""
     form = request.form

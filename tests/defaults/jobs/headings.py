@@ -75,7 +75,7 @@ class SignWithTypedRemark(_TypedRemark):
     def by_page(self):
         answer = {"title": "Counsel", "naming": "public", "works_titles": self.typed}
         page = Visitor(self.app).press("Approve and sign", **answer).enter_code("Confirm and sign")
-        assert "Thank you" in page.text
+        assert "Thank you" in page.press("Leave them out").press("Approve and sign").text
 
 
 class RecordAnswerWithTypedRemark(_TypedRemark):
@@ -86,5 +86,4 @@ class RecordAnswerWithTypedRemark(_TypedRemark):
         )
         page = Page(staff, staff.get(f"/rounds/{self.round.id}/heard/{self.office.members[ACME]}"))
         page = page.press(button, pasted="Yes.", naming="public", listing="public", works_titles=self.typed)
-        assert "Check the lines that are left out" in page.text
-        page.press(button)
+        page.press("Leave them out").press(button)

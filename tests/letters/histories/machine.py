@@ -46,6 +46,7 @@ from portal.signoffs.rounds.opening import add_to_roll, open_round
 from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.rounds.reminders import send_manual_reminder_batch
 from portal.signoffs.rounds.reopening import reopen_round
+from portal.signoffs.signed_works.typed_questions import TypedWorks
 from portal.signoffs.tally import list_signoff_history
 from portal.signoffs.voiding import service as voiding
 from portal.works.lists.service import replace_rows
@@ -717,7 +718,7 @@ class LetterMachine(CheckedCampaign):
                 late_answers.record_late_answer,
                 self.staff,
                 partial(offline.record_offline_answer, files=self.installation.files),
-                [],
+                TypedWorks(),
                 entry=make_offline_entry(
                     round_id=issued.id,
                     member_id=self.signatories[who].member_id,

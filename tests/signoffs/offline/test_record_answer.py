@@ -13,7 +13,8 @@ from portal.signoffs import tally
 from portal.signoffs.signed_works.confirmation import report_unsigned_list
 from portal.signoffs.signed_works.earlier_lists import provide_list
 from portal.signoffs.signed_works.signing_list import parse_titles
-from tests.signoffs.views.browsing import Page
+from portal.works.formats.doubts import UNANSWERED
+from tests.signoffs.views.browsing import Page, answer_questions, read_questions
 from tests.support.scenarios.office import LINES
 from tests.support.sending.fixtures import app, office
 from tests.support.sending.link_visitor import JANE, YAMADA, Visitor, letter, read_mail, revise  # noqa: F401 - a fixture
@@ -175,23 +176,26 @@ def test_titles_are_recorded_with_the_answer_or_not_at_all(letter, staff):  # no
     add_colleague(letter)
     page = open_form(staff, view).press(APPROVE, naming="public", works_titles="1. Sun\n2. Moon\netc.")
     assert "Listing of works : Select" in page.text
-    page = page.press(APPROVE, listing="public", shown_lines=None)
-    assert "Check the lines that are left out" in page.text
-    page = page.press(APPROVE)
+    page = page.press(APPROVE, listing="public")
+    assert UNANSWERED.render("en") in page.text
+    page = page.press(APPROVE, **answer_questions(page, {"etc.": "omit"}))
     assert "Paste or attach evidence" in page.text
     assert not letter.column("SELECT id FROM works_submission")
     for _attempt in range(2):
         assert page.press(APPROVE, pasted=EMAIL).html.xpath("//main//li/bdi/text()") == ["Sun", "Moon"]
 
 
-def test_request_to_withhold_is_shown_before_any_title_is_recorded(letter, staff):  # noqa: F811
+def test_staff_list_a_marked_line_only_if_the_company_said_so(letter, staff):  # noqa: F811
     view = send(letter)
     add_colleague(letter)
-    titles = "Sun\nMoon\nPlease do not publish the last one"
-    form = open_form(staff, view)
-    page = form.press(APPROVE, naming="public", listing="public", pasted=EMAIL, works_titles=titles)
-    assert "Tick the titles that may be listed." in page.text
-    assert page.press(APPROVE, keep_line="1").html.xpath("//main//li/bdi/text()") == ["Sun"]
+    fields = {"naming": "public", "listing": "public", "pasted": EMAIL}
+    page = open_form(staff, view).press(APPROVE, works_titles="Films:\nSun (confidential)", **fields)
+    page = page.press("List them")
+    assert read_questions(page) == {"Films:": "list", "Sun (confidential)": None}
+    answers = answer_questions(page, {"Films:": "omit", "Sun (confidential)": "cleared"})
+    page = page.press("Save answers", **answers)
+    assert not letter.column("SELECT id FROM works_submission")
+    assert page.press(APPROVE).html.xpath("//main//li/bdi/text()") == ["Sun (confidential)"]
 
 
 def test_titles_extend_a_list_from_staff_unless_the_page_is_stale(app, letter, staff):  # noqa: F811

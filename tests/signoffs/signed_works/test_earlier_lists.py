@@ -120,14 +120,14 @@ def test_same_signer_reuses_list_with_its_restrictions_in_three_submissions(site
         pytest.param(["Moon", "Secret Sequel"], {"Sun": "public"}, marks=pytest.mark.variation),
     ],
 )
-def test_earlier_and_typed_titles_are_unticked_on_one_page(site, unticked, expected):
+def test_earlier_works_are_unticked_beside_typed_titles(site, unticked, expected):
     site.scenario.sign(0, consents=CONSENTS | {"listing": "public"})
     start_next_case(site)
-    page = sign(open_link(site), works_titles="Sun\nHi Jill", works_choice=None)
+    page = sign(open_link(site), works_titles="Sun", works_choice=None)
     boxes = {label.text_content(): label.get("for") for label in page.html.xpath("//label[bdi]")}
     stale = page.press("Sign with these details", earlier_boxes=f"{boxes['Moon']} reuse_gone")
     assert "The earlier list has changed" in stale.html.xpath("string(//*[@autofocus])")
-    cleared = {boxes[title]: None for title in (*unticked, "Hi Jill")}
+    cleared = {boxes[title]: None for title in unticked}
     page.press("Change answer", **cleared).press("Approve and sign")
     assert list_signed_works(site) == expected
 

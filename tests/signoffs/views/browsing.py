@@ -43,3 +43,30 @@ def open_link(site, email=EMAIL, *, beside=None):
 
 def sign(page, email=EMAIL, **typed):
     return page.press("Approve and sign", **{"title": "General Counsel"} | typed).enter_code(email=email)
+
+
+def _find_questions(page):
+    questions = page.html.xpath("//*[@id='line-questions']//fieldset[legend/bdi]")
+    return {question.findtext("legend/bdi"): question for question in questions}
+
+
+def read_questions(page):
+    """Return the selected answer, or None, for each doubtful line."""
+    return {
+        line: next(iter(question.xpath(".//input[@checked]/@value")), None)
+        for line, question in _find_questions(page).items()
+    }
+
+
+def answer_questions(page, answers):
+    """Return the fields that give these *answers* by line. Staff list a marked line as "cleared"."""
+    questions, fields = _find_questions(page), {}
+    (fields["shown-answers"],) = page.html.xpath("//*[@name='shown-answers']/@value")
+    for line, answer in answers.items():
+        if line in questions:
+            inputs = {radio.get("value"): radio for radio in questions[line].iter("input")}
+            control = inputs[answer if answer in inputs else "cleared"]
+        else:
+            (control,) = page.html.xpath("//*[@id='line-questions']//input[../label/bdi=$line]", line=line)
+        fields[control.get("name")] = control.get("value")
+    return fields

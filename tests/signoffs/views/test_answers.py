@@ -8,42 +8,19 @@ import pytest
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import DatabaseUnreachableError
-from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
-from portal.identity.people.service import create_person
 from portal.members import names
 from portal.members.registry.service import get_association, set_association
-from portal.members.seats.service import add_seat
 from portal.signoffs import service as signoffs
 from portal.signoffs.countersigning.service import return_letter_to_drafting
 from portal.signoffs.rounds.closing import cancel_round, close_round
-from tests.conftest import make_actor
 from tests.faults.clients import APPROVE, hidden_fields
 from tests.support.read_confirmations import store_read_confirmation
 from tests.support.scenarios import voting_site
-from tests.support.scenarios.voting_site import SIGN, Site, open_vote
+from tests.support.scenarios.voting_site import SIGN, add_colleague, open_vote
 
 site = voting_site.site  # the fixture
-
-
-def add_colleague(site: Site, *roles: Role):
-    person = db.run(
-        create_person,
-        system_actor(datetime.now(UTC)),
-        email=f"{new_id()}@example.example",
-        name="Clerk",
-        language="en",
-    )
-    member_id = site.scenario.member_ids[0]
-    db.run(
-        add_seat,
-        system_actor(datetime.now(UTC)),
-        person_id=person.id,
-        member_id=member_id,
-        roles=roles,
-    )
-    return make_actor(*roles, person_id=person.id, person_name="Clerk", member_id=member_id)
 
 
 def enable_two_person_rule() -> None:

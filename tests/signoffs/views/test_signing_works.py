@@ -7,7 +7,7 @@ import pytest
 
 from portal import db
 from portal.works.submissions.service import load_submission_rows
-from tests.signoffs.views.browsing import open_link
+from tests.signoffs.views.browsing import answer_questions, open_link, read_questions
 from tests.support.scenarios import link_signer, voting_site
 from tests.support.scenarios.link_signer import get_answer, read_secrets, request_signer
 from tests.support.signoffs.code_sessions import start_session
@@ -44,47 +44,21 @@ def preview(link, **answer):
     return page.press("Continue", email_code=read_secrets("signoffs/code")[-1]["code"], file=file)
 
 
-def test_code_page_lists_the_works_and_signer_can_keep_a_doubted_line(link, signed_titles):
-    page = link.press("Approve and sign", works_titles=TEXT, **ANSWER)
+def test_code_page_lists_the_works_unless_they_raise_a_question(link):
+    page = link.press("Approve and sign", works_titles="1. Night Ferry\n3. Day Ferry", **ANSWER)
     assert read_lines(page, "typed-works") == ["Night Ferry", "Day Ferry"]
-    assert read_lines(page, "left-out-lines") == ["Films:", "None"]
     assert "Works to add to your list:" in page.text
+    page = page.press("Change answer").press("Approve and sign", works_titles=TEXT)
+    assert ("You decide what is listed." in page.text, read_lines(page, "typed-works")) == (True, [])
     assert page.press("Change answer").value("works_titles").strip() == TEXT
-    page = page.press("Confirm and sign", email_code="wrong", keep_line="2")
-    assert "has been recorded" in page.enter_code().text
-    assert signed_titles() == ["Night Ferry", "Day Ferry", "None"]
 
 
-def test_signed_in_signer_is_asked_about_each_new_doubted_line(site, round_id, link, signed_titles):
+def test_signer_is_asked_about_a_line_that_was_typed_beside_the_questions(site, round_id, link):
     page = start_session(link).press("Approve and sign", works_titles=TEXT, **ANSWER)
-    assert read_lines(page, "left-out-lines") == ["Films:", "None"]
-    assert "Works to add to your list:" in page.text
-    page = page.press("Sign with these details", works_titles="See attached\nSun", keep_line="1")
-    assert read_lines(page, "left-out-lines") == ["See attached"]
+    answers = answer_questions(page, {"Films:": "omit", "None": "list"})
+    page = page.press("Sign with these details", works_titles="See attached\nNone", **answers)
+    assert read_questions(page) == {"See attached": None, "None": "list"}
     assert get_answer(site, round_id) is None
-    page.press("Sign with these details")
-    assert signed_titles() == ["Sun"]
-
-
-def test_title_marked_confidential_is_left_out_by_default(link, signed_titles):
-    page = link.press("Approve and sign", works_titles="Sun\nNight Ferry (confidential)", **ANSWER)
-    assert "Tick the titles that may be listed." in page.text
-    page.enter_code()
-    assert signed_titles() == ["Sun"]
-
-
-@pytest.mark.parametrize("is_signed_in", [False, True])
-def test_request_to_withhold_leaves_out_every_line_until_it_is_ticked(link, signed_titles, is_signed_in):
-    lines = ["銀河の朝", "銀河の未刊（非公開）", "以下は非公開", "銀河の秘作"]
-    page = start_session(link) if is_signed_in else link
-    page = page.press("Approve and sign", works_titles="\n".join(lines), **ANSWER)
-    assert read_lines(page, "left-out-lines") == lines
-    assert "Tick the titles that may be listed." in page.text
-    if is_signed_in:
-        page.press("Sign with these details", keep_line="1")
-    else:
-        page.press("Confirm and sign", email_code=read_secrets("signoffs/code")[-1]["code"], keep_line="1")
-    assert signed_titles() == ["銀河の朝"]
 
 
 def test_signed_in_signer_gets_no_extra_page_for_plain_titles(link, signed_titles):

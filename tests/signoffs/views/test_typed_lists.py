@@ -89,20 +89,12 @@ def test_stale_or_empty_replacement_changes_nothing(thanks, printed):
 def test_replacement_that_needs_confirming_is_not_stored_before_it(thanks, printed, monkeypatch):
     monkeypatch.setattr(signing_list, "_has_unseen_effect", lambda *_: True)
     page = follow(thanks, "Change list").press("Approve and sign", works_titles="Sun")
-    assert ("Your new list: Untick any line that is not a title. Sun" in page.text, printed()) == (
+    assert ("Your new list: Sun" in page.text, printed()) == (
         True,
         SIGNED,
     )
     assert page.press("Change answer").status == 200
     page.press("Sign with these details")
-    assert printed() == ["Sun"]
-
-
-@pytest.mark.variation
-def test_any_line_can_be_unticked_once_one_is_doubted(thanks, printed):
-    page = follow(thanks, "Change list").press("Approve and sign", works_titles="Hi Jill\nSun\nKind regards")
-    box = page.html.xpath("//*[@id='typed-works']//input[@type='checkbox'][not(@hidden)]/@name")[0]
-    page.press("Sign with these details", **{box: None})
     assert printed() == ["Sun"]
 
 

@@ -166,9 +166,9 @@ def test_left_out_remark_reaches_staff_once(site, round_id, other, is_sent):
     request_signer(site, round_id)
     remark = "We will send the rest next week"
     typed = {"title": "General Counsel", "naming": "public", "works_titles": f"{other}\n{remark}"}
-    page = open_link(site).press("Approve and sign", **typed)
+    page = open_link(site).press("Approve and sign", **typed).enter_code()
     assert ("sent to the association as a comment" in page.text) is is_sent
-    page.enter_code()
+    page.press("Leave them out").press("Approve and sign")
     approve(page, round_id, works_titles=typed["works_titles"]).press("Sign with these details")
     assert get_answer(site, round_id).approves
     comments = db.fetch(lambda session: session.execute(sa.select(Comment.text, Comment.audience)).all())
