@@ -240,31 +240,6 @@ def test_retyped_title_keeps_its_restriction(signer, scope):
 
 
 @pytest.mark.variation
-@pytest.mark.parametrize("was_dropped", [False, True])
-def test_only_a_variant_of_a_missing_restricted_title_inherits(signer, scope, was_dropped):
-    old = ["Private Tide", "Secret Orchard", "Mudflat", "秘密の果樹園", "Harbour 1", "Silver Kite"]
-    variants = [
-        "The Private Tide",
-        "Private Tide: A Novel",
-        "Secret Orchard (2nd ed.)",
-        "Mudflats",
-        "秘密の果樹園 新装版",
-    ]
-    others = ["Moon", "Harbour 2", "Private Lives", "Silver Kites"]
-    db.run(
-        upload_works,
-        signer,
-        scope,
-        "\n".join(["Title,Listing", *(f"{one},Withheld" for one in old)]).encode(),
-    )
-    if was_dropped:
-        db.run(upload_works, signer, scope, b"Title\nSun\n")
-    data = "\n".join(["Title", *others, *variants, "Silver Kite"]).encode()
-    stored = db.run(upload_works, signer, scope, data)
-    assert [title for title, listing in stored if listing == "withheld"] == [*variants, "Silver Kite"]
-
-
-@pytest.mark.variation
 @pytest.mark.parametrize(("heading", "key"), [("ISBN", "9780306406157"), ("URL", "https://books.example/1")])
 @pytest.mark.parametrize(("listing", "expected"), [("", "withheld"), ("Public", "public")])
 def test_renamed_work_is_restricted_unless_made_public(signer, scope, heading, key, listing, expected):

@@ -38,6 +38,10 @@ class Reason(StrEnum):
     caption = "caption"
     remark = "remark"
     no_details = "no-details"
+    similar = "similar"
+
+
+_MAY_BE_SECRET: Final = frozenset({Reason.mark, Reason.similar})
 
 
 @dataclass(frozen=True)
@@ -55,7 +59,7 @@ class DoubtfulLine:
         """Return the answers that the company, or staff, can give."""
         if self.reason == Reason.caption:
             return (LineAnswer.omitted,)
-        listed = LineAnswer.cleared if by_staff and self.reason == Reason.mark else LineAnswer.listed
+        listed = LineAnswer.cleared if by_staff and self.reason in _MAY_BE_SECRET else LineAnswer.listed
         if self.answer == LineAnswer.cleared or (self.is_saved and self.answer == LineAnswer.listed):
             listed = LineAnswer(self.answer)
         return (listed, LineAnswer.withheld, LineAnswer.omitted)
@@ -101,7 +105,7 @@ class Doubts:
     def require_answers(self, *, by_staff: bool = False) -> None:
         """Raise `Conflict` unless every question has an answer that this person can give."""
         is_unconfirmed = by_staff and any(
-            line.reason == Reason.mark and line.answer == LineAnswer.listed and not line.is_saved
+            line.reason in _MAY_BE_SECRET and line.answer == LineAnswer.listed and not line.is_saved
             for line in self.lines
         )
         if self.is_open or is_unconfirmed:

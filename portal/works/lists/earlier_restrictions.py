@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
-from itertools import chain
+from itertools import chain, compress
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -15,6 +16,7 @@ from portal.members.member_merge import list_company_ids
 from portal.table_imports.spreadsheets.notices import Notice
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkListing, WorkRow
+from portal.works.formats.similar_lines import ask_about_similar_rows
 from portal.works.formats.spreadsheet import ReadResult
 from portal.works.lists.dropped_restrictions import RESTRICTIONS
 from portal.works.lists.restriction_keys import get_narrowest, match_copies, match_variants, narrow_listing
@@ -25,36 +27,50 @@ from portal.works.repository import load_draft_works
 
 
 def inherit_listings(
-    session: Session, campaign_id: str, member_id: str, rows: WorkColumns
-) -> list[WorkListing | None]:
-    """Return each row's listing or, if it has none, the restriction that its work last had.
+    session: Session, campaign_id: str, member_id: str, rows: WorkColumns, *, add: bool = False
+) -> tuple[list[WorkListing | None], set[int]]:
+    """Return each row's listing or else its work's last restriction, and the indexes of the doubtful rows.
 
-    Works are matched more leniently than for an update, because a missed match would publish a title.
+    A row is the same work if it has the title, or the identifier, URL or code of one that has left the list.
+    One that only resembles a restricted work that has left is doubtful, and a person must be asked about it.
+    *rows* replace the campaign's list, or with *add* join it.
     """
-    consents = list(rows.fields["consent"])
+    consents, doubtful = list(rows.fields["consent"]), set[int]()
     pending = {index for index, consent in enumerate(consents) if consent is None}
-    for list_id in _list_sources(session, campaign_id, member_id):
+    present: set[str] = set()
+    for source in _list_sources(session, campaign_id, member_id):
         if not pending:
             break
-        earlier, dropped = load_draft_works(session, list_id)[1], _load_dropped(session, list_id)
-        matches = match_list_versions(earlier, rows)
-        # A similar work is only a guess, so its row stays pending and can still get a narrower restriction.
-        for index, restriction in _match_retyped(earlier, dropped, rows, matches, pending):
-            consents[index] = get_narrowest(consents[index], restriction)
-        for index, restriction in chain(
-            _match_restrictions(earlier, rows, matches), _match_dropped(dropped, rows)
-        ):
+        earlier, dropped = load_draft_works(session, source.id)[1], _load_dropped(session, source.id)
+        for index, restriction in chain(_match_restrictions(earlier, rows), _match_dropped(dropped, rows)):
             if index in pending:
                 pending.remove(index)
                 consents[index] = get_narrowest(consents[index], restriction)
-    return consents
+        titles, stays = title_keys(earlier.fields["title"]), add and source.campaign_id == campaign_id
+        present.update(title_keys(rows.fields["title"]), titles if stays else ())
+        gone = WorkColumns.concatenate(
+            [
+                earlier.select([title not in present for title in titles]),
+                WorkColumns.from_rows(dropped[title] for title in dropped.keys() - present),
+            ]
+        )
+        indexes, new = sorted(pending), rows.select([index in pending for index in range(len(rows))])
+        for index, restriction in zip(indexes, match_copies(gone, new), strict=True):
+            consents[index] = get_narrowest(consents[index], restriction)
+        doubtful.update(compress(indexes, match_variants(gone, new)))
+        if stays:  # An identifier that a listed work has may be its own, or that of an album or series.
+            doubtful.update(compress(indexes, match_copies(earlier, new)))
+    return consents, {index for index in doubtful if consents[index] is None}
 
 
-def carry_restrictions(session: Session, campaign_id: str, member_id: str, result: ReadResult) -> ReadResult:
+def carry_restrictions(
+    session: Session, campaign_id: str, member_id: str, result: ReadResult, *, add: bool = False
+) -> ReadResult:
     """Give each row without a listing the restriction that its work last had, and add a notice.
 
     The narrower listing of a hidden or crossed-out copy of the row applies too, and one from a hidden
-    column applies only if it is narrower.
+    column applies only if it is narrower. A row that only resembles a restricted work gets a question.
+    *add* is as in `inherit_listings`.
     """
     rows, given = result.rows, result.rows.fields["consent"]
     if WorkListing.addressee in result.restrictions.values():
@@ -63,7 +79,7 @@ def carry_restrictions(session: Session, campaign_id: str, member_id: str, resul
             for line, consent in zip(rows.fields["line"], given, strict=True)
         ]
         rows = WorkColumns({**rows.fields, "consent": stated})
-    consents = inherit_listings(session, campaign_id, member_id, rows)
+    consents, doubtful = inherit_listings(session, campaign_id, member_id, rows, add=add)
     count = sum(new not in {old, None} for new, old in zip(consents, given, strict=True))
     query = sa.select(WorksList.consent).filter_by(campaign_id=campaign_id, member_id=member_id)
     default = session.scalar(query) if result.marked or result.restrictions else None
@@ -74,6 +90,9 @@ def carry_restrictions(session: Session, campaign_id: str, member_id: str, resul
         if restriction and rows.fields["consent"][index] is None:
             consents[index] = narrow_listing(consents[index], default, restriction)
     result = replace(result, rows=WorkColumns({**rows.fields, "consent": consents}))
+    result = ask_about_similar_rows(
+        result, [index for index in doubtful if consents[index] != WorkListing.withheld]
+    )
     if not count:
         return result
     message = msg_plural(
@@ -92,18 +111,18 @@ def _select_lists(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executabl
     restricts = sa.exists().where(DraftWork.list_id == WorksList.id, DraftWork.consent.in_(RESTRICTIONS))
     has_dropped = sa.exists().where(DroppedRestriction.list_id == WorksList.id)
     return (
-        sa.select(WorksList.id, (restricts | has_dropped).label("restricts"))
+        sa.select(WorksList.id, WorksList.campaign_id, (restricts | has_dropped).label("restricts"))
         .where(WorksList.member_id.in_(member_ids))
         .order_by(WorksList.campaign_id != campaign_id, WorksList.changed_at.desc(), WorksList.id.desc())
     )
 
 
-def _list_sources(session: Session, campaign_id: str, member_id: str) -> list[str]:
+def _list_sources(session: Session, campaign_id: str, member_id: str) -> list[Any]:
     """Return the company's lists, this campaign's and then the newest first, up to the last restriction."""
     sources = list(_select_lists(session, campaign_id, list_company_ids(session, member_id)))
     while sources and not sources[-1].restricts:
         sources.pop()
-    return [source.id for source in sources]
+    return sources
 
 
 def _load_dropped(session: Session, list_id: str) -> dict[str, WorkRow]:
@@ -123,35 +142,8 @@ def _match_dropped(
             yield index, dropped[title].consent
 
 
-def _match_retyped(
-    earlier: WorkColumns,
-    dropped: dict[str, WorkRow],
-    rows: WorkColumns,
-    matches: Sequence[int | None],
-    pending: set[int],
-) -> Iterator[tuple[int, WorkListing | None]]:
-    """Pair each *pending* row that is new with the restriction of a similar work that is gone, if any."""
-    old_titles, titles = title_keys(earlier.fields["title"]), title_keys(rows.fields["title"])
-    same = {
-        index: match
-        for index, match in enumerate(matches)
-        if match is not None and old_titles[match] == titles[index]
-    }
-    kept, new = set(same.values()), pending - same.keys()
-    gone = WorkColumns.concatenate(
-        [
-            earlier.select([index not in kept for index in range(len(earlier))]),
-            WorkColumns.from_rows(dropped[title] for title in dropped.keys() - titles),
-        ]
-    )
-    restrictions = match_variants(gone, rows.select([index in new for index in range(len(rows))]))
-    return zip(sorted(new), restrictions, strict=True)
-
-
-def _match_restrictions(
-    earlier: WorkColumns, rows: WorkColumns, matches: Sequence[int | None]
-) -> Iterator[tuple[int, WorkListing | None]]:
-    """Yield the index of each row that *earlier* has, with its restriction there, if any."""
+def _match_restrictions(earlier: WorkColumns, rows: WorkColumns) -> Iterator[tuple[int, WorkListing | None]]:
+    """Yield the index of each row whose title *earlier* has, with its restriction there, if any."""
     old_titles, titles = title_keys(earlier.fields["title"]), title_keys(rows.fields["title"])
     consents = earlier.fields["consent"]
     by_title: dict[str, WorkListing] = {
@@ -160,14 +152,14 @@ def _match_restrictions(
         for title, consent in zip(old_titles, consents, strict=True)
         if consent == restriction
     }
-    for index, match in enumerate(matches):
+    for index, match in enumerate(match_list_versions(earlier, rows)):
         title = titles[index]
-        own = consents[match] if match is not None and consents[match] in RESTRICTIONS else None
         if match is not None and old_titles[match] == title:
+            own = consents[match] if consents[match] in RESTRICTIONS else None
             # A remake shares its title, so only the same type and date rule out a namesake's restriction.
             is_same = all(
                 earlier.fields[name][match] == rows.fields[name][index] for name in ("kind", "published")
             )
             yield index, own if is_same else by_title.get(title)
-        elif restriction := by_title.get(title, own):
-            yield index, restriction
+        elif title in by_title:
+            yield index, by_title[title]

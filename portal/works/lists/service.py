@@ -327,7 +327,8 @@ def save_row(
     *cells* are texts as in a file. *mends* is the number of the invalid row that this one fixes, and *shown*
     is the list version that the user saw.
 
-    Raise `ValidationError` with an error for each invalid cell, and `StaleDataError` if the list has changed.
+    Raise `ValidationError` with an error for each invalid cell, or if a new title needs a listing because it
+    resembles a restricted one. Raise `StaleDataError` if the list has changed.
     """
     require_permission(act, Permission.works_edit, member_id=member_id)
     problems: list[FieldError] = []
@@ -336,8 +337,12 @@ def save_row(
         raise ValidationError(problems)
     row = open_list_for_editing(session, act, campaign_id, member_id, shown=shown)
     if number is None:
-        (consent,) = inherit_listings(session, campaign_id, member_id, WorkColumns.from_rows((work,)))
+        added = WorkColumns.from_rows((work,))
+        (consent,), doubtful = inherit_listings(session, campaign_id, member_id, added, add=True)
         work = replace(work, consent=consent)
+        if doubtful:
+            message = msg("This title resembles a restricted one in an earlier list. Choose its listing.")
+            raise ValidationError([FieldError(WorkField.consent.value, message)])
         number = None if mends is None else load_invalid_row(session, row, mends).position
         if number is None or session.get(DraftWork, (row.id, number)) is not None:
             number = max_row_number(session, row.id) + 1
