@@ -11,6 +11,7 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns.sharing import is_withheld
+from portal.core.actor import Actor
 from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, Forbidden, NotFound, PortalError
 from portal.core.i18n.messages import msg
@@ -19,11 +20,14 @@ from portal.identity.people.credentials import is_covered_by_sso
 from portal.members.member_merge import get_company_id
 from portal.members.people.signers import find_company_signer
 from portal.signoffs.answers import participation
+from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.forms.links import ColleagueForm
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.copies import list_successors
 from portal.signoffs.requests.links import needs_second_factor
+from portal.signoffs.requests.stage import Stage
 from portal.signoffs.views.base import bp
+from portal.signoffs.views.unsent_titles import has_unsent_titles, pass_on_titles
 from portal.web.access import get_endpoint_access, public, route
 from portal.web.context import current_actor, get_signed_in_user
 from portal.web.form_recovery import capture_form
@@ -66,6 +70,14 @@ def handed_over() -> ResponseReturnValue:
     return render_template("signoffs/handed_over.html", sent=sent)
 
 
+def _find_page_with_titles(act: Actor, stage: Stage) -> SigningPage | None:
+    """Return the signing page, if the signer left titles in its form."""
+    if stage.round is None or not (stage.collects_works and stage.is_open(act.at)):
+        return None
+    page = db.read(load_signing_page, act, source=stage.round.id)
+    return page if has_unsent_titles(act, page) else None
+
+
 def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bool) -> ResponseReturnValue:
     act, form = current_actor(), ColleagueForm()
     stage = db.read(participation.get_own_stage, act, round_id=round_id, letter_id=letter_id)
@@ -76,6 +88,7 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
     new_request, member_id = None, act.member_id or ""
     people = db.fetch(list_successors, stage, member_id)
     form.offer(people)
+    unsent = None if for_works else _find_page_with_titles(act, stage)
     if form.validate_on_submit():
         current = db.read(requests.list_letter_requests, act, letter_id=stage.letter_id).get(member_id)
         colleague = form.get_colleague(people)
@@ -88,6 +101,8 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
             future_letters=form.future_letters.data,
         )
         with form.catch_errors(PortalError, inline=False):
+            if unsent:  # First, because handing over ends the right to change the list.
+                pass_on_titles(act, unsent)
             new_request = db.run(
                 requests.request_works if for_works else hand_over,
                 act,
@@ -127,6 +142,7 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
         problems=form.problems,
         for_works=for_works,
         usual=usual,
+        has_titles=unsent is not None,
         has_people=bool(people),
         needs_account=db.fetch(needs_second_factor, stage)
         or db.fetch(is_covered_by_sso, member_id=member_id, email=get_signed_in_user().email),

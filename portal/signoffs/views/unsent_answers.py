@@ -46,6 +46,10 @@ def save_answer(page: SigningPage, form: SignoffForm) -> bool:
         "values": values,
         "shown": _digest_shown(form),
     }
+    return _write(page, answer)
+
+
+def _write(page: SigningPage, answer: dict[str, Any]) -> bool:
     key = _build_key(page.line.member_id, page.round.letter_id)
     _discard([key])
     _discard(list(_load())[_MAX_ANSWERS - 1 :])
@@ -68,6 +72,21 @@ def restore_answer(page: SigningPage, form: SignoffForm) -> bool:
             digest_earlier(None) if saved["earlier"] in (UNSEEN, None, "") else saved["earlier"]
         )
     return is_changed
+
+
+def read_titles(page: SigningPage) -> tuple[str, bool]:
+    """Return the titles that were kept, and whether they replace the company's list."""
+    saved = _read(page)
+    values = saved["values"] if saved and saved["for"] == _identify(page) else {}
+    return values.get("works_titles", ""), "replaces_list" in values
+
+
+def discard_titles(page: SigningPage) -> None:
+    """Delete the titles that were kept, but not the rest of the answer."""
+    if saved := _read(page):
+        values = saved["values"]
+        kept = {name: values[name] for name in values.keys() - {"works_titles", "replaces_list"}}
+        _write(page, {**saved, "values": kept})
 
 
 def was_shown(page: SigningPage, form: SignoffForm) -> bool:

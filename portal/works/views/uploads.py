@@ -15,7 +15,7 @@ from portal import db
 from portal.campaigns.participation import require_joined
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LANGUAGES, msg
 from portal.core.permissions import Permission
 from portal.members.registry.service import association_uses_japanese
 from portal.table_imports.spreadsheets.table import MAX_BYTES, ReadError
@@ -49,6 +49,8 @@ from portal.works.views.lists import redirect_to_list_with_undo, render_list_pag
 
 MAX_PREVIEW_ERRORS: Final = 50
 """Number of errors shown in the preview. The error report has all of them."""
+TYPED_TITLES: Final = msg("typed titles")
+"""The file name of titles that were typed with an answer and then passed on."""
 
 
 # --- Upload ---
@@ -150,13 +152,18 @@ def _render_preview(
         form=ConfirmUploadForm(data={"shown": upload_preview.upload.id}),
         list=db.read(get_works_list, act, **scope),
         problems=problems,
-        is_pasted=upload_preview.upload.file_name == gettext("pasted table"),
+        is_pasted=upload_preview.upload.file_name in _list_addition_names(),
         max_invalid_rows=MAX_INVALID_ROWS,
         import_preview=_build_import_preview(
             upload_preview, for_statement=is_for_statement(act, campaign_id)
         ),
     )
     return page, 422 if problems else 200
+
+
+def _list_addition_names() -> set[str]:
+    """Return the names of uploads that add to the list by default. A colleague may read another language."""
+    return {name.render(language) for name in (msg("pasted table"), TYPED_TITLES) for language in LANGUAGES}
 
 
 def _build_import_preview(upload_preview: UploadPreview, *, for_statement: bool = False) -> ImportPreview:
