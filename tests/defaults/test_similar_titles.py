@@ -4,7 +4,9 @@ import pytest
 
 from portal import db
 from portal.core.errors import Conflict, ValidationError
+from portal.signoffs.signed_works.typed_questions import ask_about_titles
 from portal.works.fields.columns import WorkField
+from portal.works.fields.work import WorkRow
 from portal.works.formats.spreadsheet import WorksImportOptions, read_works_file
 from portal.works.lists.service import delete_row, get_draft_works, get_works_list, save_row
 from portal.works.lists.uploads import compare_upload, confirm_upload, save_upload
@@ -51,6 +53,16 @@ def company(database):
 def test_title_beside_a_similar_withheld_one_is_listed(company):
     company.add(title=DROUGHT)
     assert company.listings == {FLOOD: "withheld", DROUGHT: None}
+
+
+def test_typed_title_is_asked_about_only_once_the_similar_one_has_left(company):
+    def ask(**answers):
+        return db.fetch(ask_about_titles, **company.scope, rows=[WorkRow(DROUGHT)], answers=answers)
+
+    assert (bool(ask().doubts), ask().rows[0].consent) == (False, None)
+    company.edit(delete_row, number=1)
+    assert ask().doubts.is_open
+    assert ask(**dict.fromkeys(ask().doubts.answers, "withhold")).rows[0].consent == "withheld"
 
 
 def test_added_title_needs_a_listing_if_a_similar_withheld_one_has_left(company):

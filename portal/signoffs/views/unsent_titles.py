@@ -12,7 +12,7 @@ from portal.signoffs.signed_works.signing_list import PastedTableError, parse_ti
 from portal.signoffs.signed_works.typed_lists import find_typed_list
 from portal.signoffs.views import unsent_answers
 from portal.web.context import current_language
-from portal.works.formats.spreadsheet import write_title_table
+from portal.works.formats.spreadsheet import TITLE_TABLE_OPTIONS, WorksImportOptions, write_title_table
 from portal.works.views.uploads import TYPED_TITLES, start_import
 
 _CHANGED_LIST = msg("changed list")
@@ -38,14 +38,16 @@ def pass_on_titles(act: Actor, page: SigningPage) -> None:
     text, replaces = unsent_answers.read_titles(page)
     db.run(take_part, act, round_id=page.round.id)
     name = (_CHANGED_LIST if replaces else TYPED_TITLES).render(current_language())
-    start_import(act, page.round.campaign_id, name, _write_table(text), allow_submitted=True)
+    data, options = _write_table(text)
+    start_import(act, page.round.campaign_id, name, data, allow_submitted=True, options=options)
     unsent_answers.discard_titles(page)
 
 
-def _write_table(text: str) -> bytes:
+def _write_table(text: str) -> tuple[bytes, WorksImportOptions | None]:
     try:
-        return write_title_table(row.title for row in parse_titles(text))
+        titles = [row.title for row in parse_titles(text)]
     except PastedTableError:
-        return text.encode()
+        return text.encode(), None
     except ValidationError:  # The preview reports the invalid lines.
-        return write_title_table(text.splitlines())
+        titles = text.splitlines()
+    return write_title_table(titles), TITLE_TABLE_OPTIONS

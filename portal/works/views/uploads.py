@@ -85,14 +85,20 @@ def paste(campaign_id: str) -> ResponseReturnValue:
 
 
 def start_import(
-    act: Actor, campaign_id: str, name: str, data: bytes, *, allow_submitted: bool = False
+    act: Actor,
+    campaign_id: str,
+    name: str,
+    data: bytes,
+    *,
+    allow_submitted: bool = False,
+    options: WorksImportOptions | None = None,
 ) -> ResponseReturnValue:
     """Read a file and redirect to its preview or its task's progress page. Raise `ReadError`."""
     scope = member_scope(act, campaign_id)
     # Check access first, so that unauthorized users cannot make the server parse a file. Parse outside a
     # transaction, because it can take seconds.
     db.fetch(require_joined, **scope, or_invited=True)
-    options = WorksImportOptions(is_interactive=True)
+    options = options or WorksImportOptions(is_interactive=True)
     if not spreadsheet.is_small_file(data) and len(data) <= MAX_BYTES:
         digest = current_temp_files().put(data)
         return redirect_to_task(
