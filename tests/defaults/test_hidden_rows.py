@@ -218,7 +218,8 @@ def test_hidden_row_keeps_its_work_despite_an_error_or_a_new_title(signer, scope
 def test_hidden_row_narrows_the_listing_of_its_work(signer, scope, headings, rows):
     db.run(upload_works, signer, scope, b"Title,Code,Listing\nEbb,E1,Public\n")
     data = build_marked_sheet(["Title", *headings], [*rows, ("", "Moon")])
-    stored = dict(db.run(upload_works, signer, scope, data))
+    answers = {column.key: column.options[0][0] for column in read_works_file(data).doubts.columns}
+    stored = dict(db.run(upload_works, signer, scope, data, **answers))
     assert stored["Ebb"] == "withheld"
     assert stored["Moon"] != "withheld"
 

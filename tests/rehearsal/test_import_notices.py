@@ -49,10 +49,10 @@ def test_bad_optional_cells_are_warnings(inputs):
 
 
 def test_a_rejected_list_is_reported_with_its_notices(inputs):
-    (inputs.works / "eclair.csv").write_text("Title,Share\nQuiet Pier,150%\nTotal,\n")
+    (inputs.works / "eclair.csv").write_text("Title,Share\nQuiet Pier,150%\nElm,\nElm,\n")
     with pytest.raises(ValidationError) as error:
         read_inputs(inputs)
-    assert "“Total”" in str(error.value.problems[-1].sentence)
+    assert "identical to an earlier row" in str(error.value.problems[-1].sentence)
 
 
 def test_a_guessed_title_column_is_reported(inputs):

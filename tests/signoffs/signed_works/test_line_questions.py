@@ -90,9 +90,11 @@ def test_list_waits_for_its_answers_which_are_not_asked_for_again(site):
 @pytest.mark.integration
 def test_answer_that_was_changed_but_not_saved_is_previewed_first(site):
     page = answer(upload_as_company(site, SHEET), "List them")
-    page = answer(page, "Submit this list", {"Wren (confidential)": "withhold"})
+    change = {"Wren (confidential)": "withhold"}
+    answer(page, "Submit this list", change)
     assert get_listings(site) == {}
-    page.press("Submit this list")
+    # A browser repeats the form at this URL. The test client does not send a body twice.
+    answer(answer(page, "Save answers", change), "Submit this list")
     assert get_listings(site)["Wren (confidential)"] == "withheld"
 
 

@@ -2,7 +2,7 @@
 
 import csv
 import io
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import pytest
 import xlsxwriter
@@ -128,7 +128,8 @@ def write_workbook(layout, merge_notes, merge_kinds):
 
 
 def check_round_trip(data, layout):
-    table = read_table(data, WORKS_SCHEMA, ImportChoices(answers={"duplicate-rows": "include"}))
+    schema = replace(WORKS_SCHEMA, keeps_notes=False)
+    table = read_table(data, schema, ImportChoices(answers={"duplicate-rows": "include"}))
     is_equal = {key: list(column) for key, column in table.cells.items()} == layout.expected
     event(f"read back equal: {is_equal}")
     if not is_equal:

@@ -21,6 +21,7 @@ def member(app):
 
 def test_preview_counts_ready_invalid_and_skipped_rows(member):
     member.upload(b"Our films,\nTitle,Share\nQuiet Pier,12.5%\n,50%\nNight Ferry,\nTotal,\n")
+    member.post_preview("/read", **{"shown-answers": "", "other-lines": "omit"})
     text = member.page_text("/preview")
     assert re.search(r"Total rows\s*5\s*Ready to import\s*2\s*Rows with errors\s*1\s*Skipped rows\s*2", text)
     assert "Our films" in text
