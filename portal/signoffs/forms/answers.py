@@ -112,7 +112,7 @@ class SignoffForm(StepUpForm, PrintedPersonFields):
     replaces_list = (
         HiddenField()
     )  # The digest of the submission that the titles replace. Without it, they add.
-    works_titles = TextAreaField(_l("Your works, one title per line"))  # See `read_typed_works`.
+    works_titles = TextAreaField(_l("Your works, one title per line"))  # See `read_typed_rows`.
     decision = RadioField(
         _l("Your company’s answer"),
         choices=[

@@ -21,9 +21,9 @@ from portal.signoffs.answers.participation import (
     get_default_listing,
     get_own_stage,
     join_letter,
-    take_part,
 )
 from portal.signoffs.models import Round
+from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.signed_works.earlier_lists import copy_earlier_list
 from portal.signoffs.signed_works.typed_questions import TypedWorks
@@ -167,9 +167,10 @@ def accept_typed_works(session: Session, act: Actor, works: TypedWorks) -> Seque
     return works.rows
 
 
-def send_remarks(session: Session, act: Actor, *, round_id: str, text: str) -> None:
-    """Add *text* as a comment on the whole letter for staff, unless an earlier attempt to answer did so."""
-    revision = drafting.load_revision(session, take_part(session, act, round_id=round_id).revision_id)
+def send_remarks(session: Session, act: Actor, *, letter_id: str, text: str) -> None:
+    """Pass left-out lines to staff as a comment on the whole letter, unless an earlier attempt did so."""
+    revision = drafting.load_revision(session, join_letter(session, act, letter_id=letter_id).revision_id)
+    text = text[:MAX_REASON].strip()
     if not has_written(session, act, revision.id, text):
         language = drafting.order_languages(revision.document.languages, act.language)[0]
         comment_on_letter(session, act, revision_id=revision.id, language=language, place=("", ""), text=text)

@@ -17,13 +17,17 @@ from portal.signoffs.answers.recording import is_answer_recorded
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.disclosure.matcher import TermKind
 from portal.signoffs.forms.answers import NO_LIST, SignoffForm
-from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.service import get_round
 from portal.signoffs.signed_works import signing_list, typed_lists
 from portal.signoffs.signed_works.earlier_lists import copy_earlier_list
 from portal.signoffs.signed_works.list_summary import find_waiting_list
 from portal.signoffs.views.base import bp
-from portal.signoffs.views.typed_works import needs_review, read_typed_rows, read_typed_works
+from portal.signoffs.views.typed_works import (
+    SHOWN_TITLES_FIELD,
+    needs_review,
+    read_typed_rows,
+    read_typed_works,
+)
 from portal.web.context import current_actor
 from portal.web.responses import flash_message
 from portal.works.claims.service import list_visible_claims
@@ -148,7 +152,7 @@ def _read_entry(
     typed = read_typed_works(form, campaign_id, act.member_id or "")
     if needs_review(typed):
         form.passkey.data = ""
-        if signs:
+        if signs and not (typed.doubts.is_open and SHOWN_TITLES_FIELD in request.form):
             raise ConfirmationRequiredError
         raise ValidationError([FieldError("works_titles", UNANSWERED)])
     shown = form.replaces_list.data or form.shown_list.data or ""
@@ -165,7 +169,8 @@ def _read_entry(
 
 def _send_remarks(act: Actor, round_id: str, entry: signing_list.ListEntry | None) -> None:
     if entry and (remarks := entry.works.doubts.comment):
-        db.run(signing_list.send_remarks, act, round_id=round_id, text=remarks[:MAX_REASON].strip())
+        letter_id = db.read(get_round, act, round_id=round_id).letter_id
+        db.run(signing_list.send_remarks, act, letter_id=letter_id, text=remarks)
 
 
 def _submit_entry(act: Actor, round_id: str, form: SignoffForm, *, signs: bool) -> str | None:

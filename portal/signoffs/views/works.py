@@ -13,17 +13,16 @@ from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, FieldError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.drafting import service as drafting
 from portal.signoffs import tally
 from portal.signoffs.answers import participation
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.forms.answers import SignoffForm
-from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.requests.grants import has_unissued_signature
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.signed_works.list_summary import summarize_list
 from portal.signoffs.signed_works.missing_titles import MissingTitles, find_missing_titles
+from portal.signoffs.signed_works.signing_list import send_remarks
 from portal.signoffs.views.answers import keep_answer, process_answer, render_signing_page, restore_approval
 from portal.signoffs.views.base import bp
 from portal.table_imports.spreadsheets.table import MAX_BYTES, ReadError
@@ -224,13 +223,4 @@ def _return_to_letter(stage: Stage) -> ResponseReturnValue:
 def _send_comment(stage: Stage, text: str) -> None:
     """Pass the remarks that were left out of a list on to staff."""
     if text:
-        act = current_actor()
-        languages = db.fetch(drafting.load_revision, stage.revision_id).document.languages
-        db.run(
-            participation.comment_on_letter,
-            act,
-            revision_id=stage.revision_id,
-            language=drafting.order_languages(languages, act.language)[0],
-            place=("", ""),
-            text=text[:MAX_REASON].strip(),
-        )
+        db.run(send_remarks, current_actor(), letter_id=stage.letter_id, text=text)

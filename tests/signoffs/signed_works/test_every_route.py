@@ -7,6 +7,7 @@ import pytest
 
 from portal import db
 from portal.core.permissions import Role
+from portal.works.formats.doubts import UNANSWERED
 from portal.works.submissions.latest import get_latest_submission
 from portal.works.submissions.service import load_submission_rows
 from tests.signoffs.views.browsing import Page, answer_questions, open_link, read_questions, sign
@@ -131,7 +132,8 @@ def test_doubtful_lines_wait_for_the_same_answers(site, round_id, route):
     assert len(before) <= 1
     page = page.press(buttons[0])
     assert (read_questions(page), read_list(site)) == (dict.fromkeys(answers), before)
-    page = page.press(buttons[0], **answer_questions(page, answers | {"Paper Moon": "withhold"}))
+    send = SIGN if buttons[0] == CONFIRM else buttons[0]  # The signing page shows the error.
+    page = page.press(send, **answer_questions(page, answers | {"Paper Moon": "withhold"}))
     for button in buttons[1:]:
         page = page.press(button)
     assert read_list(site) == [(line, listing) for line, _answer, listing in DOUBTFUL if listing]
@@ -149,6 +151,7 @@ def test_plain_titles_need_no_extra_step(site, round_id, route):
 
 def test_list_of_one_remark_is_signed_without_works(site, round_id):
     page, _buttons = by_link(site, round_id, "当面はありません")
+    assert UNANSWERED.render("en") in page.press(CONFIRM).text
     assert get_answer(site, round_id) is None
     page.press(CONFIRM, **answer_questions(page, {"当面はありません": "omit"}))
     assert (get_answer(site, round_id).works, read_list(site)) == (0, [])
