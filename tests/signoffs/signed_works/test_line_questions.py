@@ -21,7 +21,7 @@ from tests.application.html_checks import ValidatingClient
 from tests.identity.pages import small_app
 from tests.signoffs.requests.helpers import open_vote, send_request
 from tests.signoffs.scenario import build_scenario, start_of_minute
-from tests.signoffs.views.browsing import Page
+from tests.signoffs.views.browsing import Page, read_submission
 from tests.support.scenarios.voting_site import Site
 
 REMARK = "We will send the rest next week"
@@ -58,7 +58,11 @@ def answer(page, button, answers=None):
     for text, value in (answers or {}).items():
         path = "//fieldset[legend=$text]//input/@name | //input[@id=//label[.=$text]/@for]/@name"
         fields[page.html.xpath(path, text=text)[0]] = value
-    return page.press(button, **fields)
+    action, values = read_submission(page.html.xpath("//button[.=$label]", label=button)[0])
+    response = page.client.post(action, data=values | fields)
+    if response.status_code == 307:  # Unlike a browser, the test client would not send the form again.
+        response = page.client.post(response.location, data=values | fields)
+    return page.open(response.location) if response.location else Page(page.client, response)
 
 
 def get_listings(site):
@@ -90,11 +94,9 @@ def test_list_waits_for_its_answers_which_are_not_asked_for_again(site):
 @pytest.mark.integration
 def test_answer_that_was_changed_but_not_saved_is_previewed_first(site):
     page = answer(upload_as_company(site, SHEET), "List them")
-    change = {"Wren (confidential)": "withhold"}
-    answer(page, "Submit this list", change)
+    page = answer(page, "Submit this list", {"Wren (confidential)": "withhold"})
     assert get_listings(site) == {}
-    # A browser repeats the form at this URL. The test client does not send a body twice.
-    answer(answer(page, "Save answers", change), "Submit this list")
+    answer(page, "Submit this list")
     assert get_listings(site)["Wren (confidential)"] == "withheld"
 
 
