@@ -120,3 +120,9 @@ def test_only_a_variant_of_a_missing_restricted_title_is_asked_about(company, wa
     others = ["Moon", "Harbour 2", "Private Lives", "Silver Kites", "Silver Kite"]
     doubts = company.read_doubts("Title", *others, *variants)
     assert [(line.text, line.answer) for line in doubts.lines] == [(title, "") for title in variants]
+
+
+def test_variant_is_asked_about_although_a_namesake_stays(company):
+    company.upload("Title,Type,Year,Listing", "Nightjar,film,1980,", "Nightjar,film,2026,Withheld")
+    doubts = company.read_doubts("Title,Type,Year", "Nightjar,film,1980", "The Nightjars,film,2026")
+    assert [line.text for line in doubts.lines] == ["The Nightjars"]

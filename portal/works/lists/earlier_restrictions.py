@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import chain, compress
 from typing import Any
@@ -37,23 +37,21 @@ def inherit_listings(
     """
     consents, doubtful = list(rows.fields["consent"]), set[int]()
     pending = {index for index, consent in enumerate(consents) if consent is None}
-    present: set[str] = set()
+    staying: set[str] = set()
     for source in _list_sources(session, campaign_id, member_id):
         if not pending:
             break
         earlier, dropped = load_draft_works(session, source.id)[1], _load_dropped(session, source.id)
-        for index, restriction in chain(_match_restrictions(earlier, rows), _match_dropped(dropped, rows)):
+        matches = match_list_versions(earlier, rows)
+        for index, restriction in chain(
+            _match_restrictions(earlier, rows, matches), _match_dropped(dropped, rows)
+        ):
             if index in pending:
                 pending.remove(index)
                 consents[index] = get_narrowest(consents[index], restriction)
-        titles, stays = title_keys(earlier.fields["title"]), add and source.campaign_id == campaign_id
-        present.update(title_keys(rows.fields["title"]), titles if stays else ())
-        gone = WorkColumns.concatenate(
-            [
-                earlier.select([title not in present for title in titles]),
-                WorkColumns.from_rows(dropped[title] for title in dropped.keys() - present),
-            ]
-        )
+        stays = add and source.campaign_id == campaign_id
+        staying.update(title_keys(earlier.fields["title"]) if stays else ())
+        gone = _select_missing(earlier, dropped, rows, matches, staying)
         indexes, new = sorted(pending), rows.select([index in pending for index in range(len(rows))])
         for index, restriction in zip(indexes, match_copies(gone, new), strict=True):
             consents[index] = get_narrowest(consents[index], restriction)
@@ -142,7 +140,33 @@ def _match_dropped(
             yield index, dropped[title].consent
 
 
-def _match_restrictions(earlier: WorkColumns, rows: WorkColumns) -> Iterator[tuple[int, WorkListing | None]]:
+def _select_missing(
+    earlier: WorkColumns,
+    dropped: dict[str, WorkRow],
+    rows: WorkColumns,
+    matches: Sequence[int | None],
+    staying: set[str],
+) -> WorkColumns:
+    """Return the works that are neither among *rows* nor *staying*. A namesake in *rows* does not count."""
+    old_titles, titles = title_keys(earlier.fields["title"]), title_keys(rows.fields["title"])
+    kept = {
+        match
+        for match, title in zip(matches, titles, strict=True)
+        if match is not None and old_titles[match] == title
+    }
+    return WorkColumns.concatenate(
+        [
+            earlier.select(
+                [index not in kept and title not in staying for index, title in enumerate(old_titles)]
+            ),
+            WorkColumns.from_rows(dropped[title] for title in dropped.keys() - titles - staying),
+        ]
+    )
+
+
+def _match_restrictions(
+    earlier: WorkColumns, rows: WorkColumns, matches: Sequence[int | None]
+) -> Iterator[tuple[int, WorkListing | None]]:
     """Yield the index of each row whose title *earlier* has, with its restriction there, if any."""
     old_titles, titles = title_keys(earlier.fields["title"]), title_keys(rows.fields["title"])
     consents = earlier.fields["consent"]
@@ -152,7 +176,7 @@ def _match_restrictions(earlier: WorkColumns, rows: WorkColumns) -> Iterator[tup
         for title, consent in zip(old_titles, consents, strict=True)
         if consent == restriction
     }
-    for index, match in enumerate(match_list_versions(earlier, rows)):
+    for index, match in enumerate(matches):
         title = titles[index]
         if match is not None and old_titles[match] == title:
             own = consents[match] if consents[match] in RESTRICTIONS else None

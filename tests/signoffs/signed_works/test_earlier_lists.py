@@ -435,7 +435,6 @@ def test_only_an_explicit_listing_lifts_a_restriction_on_upload(site):
     for table, consents in {
         b"Title,Type,Year\nNightjar,film,1980\nNightjar,film,2027": [None, "withheld"],
         b"Title,Type,Year\nNightjar,film,2027": ["withheld"],
-        b"Title,Type,Year\nNightjar,film,1980\nThe Nightjars,film,2026": [None, "withheld"],
         b"Title,Type,Year,Listing\nNightjar,film,2026,\nSun,film,2020,public": ["withheld", "public"],
         b"Title,Type,Year,Listing\nNightjar,film,2026,public": ["public"],
     }.items():
