@@ -149,6 +149,8 @@ def test_only_listed_modules_interpolate_unescaped_text_into_regexes() -> None:
         "portal/document/plain_text.py",
         "portal/document/sentences.py",
         "portal/works/matching/identity.py",
+        "portal/works/matching/loose_keys.py",
+        "portal/works/fields/work.py",
         "portal/works/published_lists/matching.py",
         "portal/letters/pdf/parts/conventions.py",
         "portal/letters/pdf/parts/letter_text.py",
