@@ -193,9 +193,8 @@ def test_staff_list_a_marked_line_only_if_the_company_said_so(letter, staff):  #
     page = page.press("List them")
     assert read_questions(page) == {"Films:": "list", "Sun (confidential)": None}
     answers = answer_questions(page, {"Films:": "omit", "Sun (confidential)": "cleared"})
-    page = page.press("Save answers", **answers)
     assert not letter.column("SELECT id FROM works_submission")
-    assert page.press(APPROVE).html.xpath("//main//li/bdi/text()") == ["Sun (confidential)"]
+    assert page.press(APPROVE, **answers).html.xpath("//main//li/bdi/text()") == ["Sun (confidential)"]
 
 
 def test_titles_extend_a_list_from_staff_unless_the_page_is_stale(app, letter, staff):  # noqa: F811

@@ -82,15 +82,15 @@ def prepared_by_colleague(site, round_id, text):
 
 def uploaded(site, round_id, text):
     page = start_session(open_link(site)).open(f"/rounds/{round_id}/works")
-    return page.press("Upload", file=write_file(text)), ["Save answers", SUBMIT]
+    return page.press("Upload", file=write_file(text)), ["Continue", SUBMIT]
 
 
 def typed_by_staff(site, _round_id, text):
-    return open_staff_page(site).press("Preview", works_titles=text), ["Save answers", SUBMIT]
+    return open_staff_page(site).press("Preview", works_titles=text), ["Continue", SUBMIT]
 
 
 def uploaded_by_staff(site, _round_id, text):
-    return open_staff_page(site).press("Upload", file=write_file(text)), ["Save answers", SUBMIT]
+    return open_staff_page(site).press("Upload", file=write_file(text)), ["Continue", SUBMIT]
 
 
 def recorded_by_staff(site, round_id, text):
@@ -128,6 +128,8 @@ def test_doubtful_lines_wait_for_the_same_answers(site, round_id, route):
     page, buttons = route(site, round_id, "\n".join(line for line, _answer, _listing in DOUBTFUL))
     answers = {line: answer for line, answer, _listing in DOUBTFUL if answer}
     assert read_questions(page) == dict.fromkeys(answers)
+    saves = page.html.xpath("//*[@id='line-questions']//button[@value='']/text()")
+    assert saves == buttons[:-1]
     before = read_list(site)
     assert len(before) <= 1
     page = page.press(buttons[0])
@@ -135,6 +137,7 @@ def test_doubtful_lines_wait_for_the_same_answers(site, round_id, route):
     send = SIGN if buttons[0] == CONFIRM else buttons[0]  # The signing page shows the error.
     page = page.press(send, **answer_questions(page, answers | {"Paper Moon": "withhold"}))
     for button in buttons[1:]:
+        assert page.html.xpath("//details[not(@open)]//*[@id='line-questions']")
         page = page.press(button)
     assert read_list(site) == [(line, listing) for line, _answer, listing in DOUBTFUL if listing]
 

@@ -148,7 +148,7 @@ def test_staff_record_that_the_company_said_to_list_a_marked_line(site):
     page = upload(Page(client, client.get(path)), text)
     page = answer(page, "List them", {"N/A": "omit"})
     assert "Submit this list" not in page.text
-    answer(answer(page, "Save answers", {"Wren (confidential)": "cleared"}), "Submit this list")
+    answer(answer(page, "Continue", {"Wren (confidential)": "cleared"}), "Submit this list")
     assert get_listings(site) == {"Fog": None, "Wren (confidential)": None}
     kinds = db.fetch(lambda session: session.scalars(sa.select(LogEntry.kind)).all())
     assert kinds.count("works:list:cleared") == 1

@@ -78,7 +78,7 @@ def test_colleague_is_asked_about_a_doubtful_title(site, round_id, open_form):
     assert "may be confidential" in page.text
     assert get_answer(site, round_id) is None
     (name,) = set(page.html.xpath("//input[@type='radio'][@value='omit']/@name"))
-    page = page.press("Save answers", **{name: "omit", "shown-answers": ""})
+    page = page.press("Continue", **{name: "omit", "shown-answers": ""})
     page.press("Approve and sign with this list")
     assert list_submitted(site) == ["Sun"]
 
