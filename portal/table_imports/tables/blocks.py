@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import compress, count
 from typing import Final
@@ -45,6 +45,18 @@ def blank_columns(grid: Grid, positions: frozenset[int]) -> Grid:
     """Return *grid* without any text in the columns at *positions*."""
     blank = [""] * len(grid.lines) if positions else []
     columns = (blank if index in positions else cells for index, cells in enumerate(grid.columns))
+    return replace(grid, columns=tuple(columns))
+
+
+def blank_hidden_cells(grid: Grid, blocks: Sequence[Block]) -> Grid:
+    """Return *grid* as it may be quoted: a column that is skipped as hidden has only its headings."""
+    columns, start = list(grid.columns), 0
+    for block in blocks:
+        for position in block.hidden:
+            cells = columns[position] = list(columns[position])
+            for index in range(start, block.rows.stop):
+                cells[index] = cells[index] if index == block.header else ""
+        start = block.rows.stop
     return replace(grid, columns=tuple(columns))
 
 

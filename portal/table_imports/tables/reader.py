@@ -23,6 +23,7 @@ from portal.table_imports.spreadsheets.workbook_reader import SHEET_SEPARATOR
 from portal.table_imports.tables.blocks import (
     Block,
     blank_columns,
+    blank_hidden_cells,
     find_later_headers,
     find_sheet_starts,
     get_row,
@@ -83,6 +84,7 @@ class MappedTable:
     """The lines that look like notes, if the schema keeps them."""
     hidden: tuple[tuple[str, int, range], ...] = ()
     """The heading, position and grid rows of each column that was skipped as hidden."""
+    blocks: Sequence[Block] = ()
 
     def heading(self, key: str) -> str:
         """Return the headings of a field's columns as written in the file, or "" if it has none."""
@@ -171,7 +173,7 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
         file=table.how,
         sheets=table.sheets,
         matching_sheets=find_matching_sheets(matcher, table) if len(table.sheets) > 1 else (),
-        top=table.grid.rows(0, max(PREVIEW_ROWS, header + 2)),
+        top=blank_hidden_cells(table.grid, blocks).rows(0, max(PREVIEW_ROWS, header + 2)),
         top_lines=tuple(table.grid.lines[: max(PREVIEW_ROWS, header + 2)]),
         header_row=header,
         headings=get_row(grid, header),
@@ -219,6 +221,7 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
             for block in blocks
             for position in block.hidden
         ),
+        blocks,
     )
 
 

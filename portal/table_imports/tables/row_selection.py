@@ -10,7 +10,7 @@ from typing import Final
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.table_imports.spreadsheets.notices import Notice
 from portal.table_imports.spreadsheets.table import Grid
-from portal.table_imports.tables.blocks import Block, get_row
+from portal.table_imports.tables.blocks import Block, blank_hidden_cells, get_row
 from portal.table_imports.tables.choices import Question
 from portal.table_imports.tables.header import count_texts
 from portal.table_imports.tables.headings import HeadingMatcher
@@ -39,7 +39,7 @@ class RowSelection:
         self.notices: list[Notice] = []
         self.questions: list[Question] = []
         self.notes: frozenset[int] = frozenset()
-        self._grid, self._answers = grid, answers
+        self._grid, self._visible, self._answers = grid, blank_hidden_cells(grid, blocks), answers
         self._skip_headers(blocks)
         self._skip_non_data(blocks, matcher)
         non_data = set(self.reasons)
@@ -200,4 +200,4 @@ class RowSelection:
         return f"{listed}, … (+{omitted})" if omitted > 0 else listed
 
     def _summarize(self, index: int) -> str:
-        return ", ".join(dict.fromkeys(filter(None, get_row(self._grid, index))))[:_MAX_TEXT_LENGTH]
+        return ", ".join(dict.fromkeys(filter(None, get_row(self._visible, index))))[:_MAX_TEXT_LENGTH]

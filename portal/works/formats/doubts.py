@@ -100,7 +100,7 @@ class Doubts:
             for line in self.lines
             if (line.reason, line.answer, line.is_saved) == (Reason.remark, LineAnswer.omitted, False)
         )
-        return "" if self.has_marks else "\n".join(filter(is_for_staff, omitted))
+        return "" if self.has_marks else "\n".join(filter(is_for_staff, filter(None, omitted)))
 
     def require_answers(self, *, by_staff: bool = False) -> None:
         """Raise `Conflict` unless every question has an answer that this person can give."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from bisect import bisect_left
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import compress, filterfalse
@@ -11,7 +12,7 @@ from typing import Final
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import msg
 from portal.table_imports.spreadsheets.table import Grid
-from portal.table_imports.tables.blocks import get_row
+from portal.table_imports.tables.blocks import blank_hidden_cells, get_row
 from portal.table_imports.tables.header import count_texts
 from portal.table_imports.tables.reader import MappedTable
 from portal.table_imports.tables.report import SkippedRow
@@ -48,11 +49,13 @@ def ask_about_table(
     # A column's own question covers its marks, except those that a restricting answer leaves listed.
     covered = {column.position for column in columns if column.question.answer in {"", UNRELATED}}
     titles = _list_titles(table)
-    lines = []
+    lines, visible = [], blank_hidden_cells(grid, table.blocks)
+    titles_by_line = dict(zip(table.lines, titles, strict=True))
     for line, reason, texts in sorted(_find_lines(grid, table, titles, covered)):
         key = f"line-{digest_of(texts)[-16:]}"
         answer = in_effect[key] if in_effect.get(key) in LineAnswer else ""
-        text = " · ".join(texts)[:_MAX_TEXT_LENGTH]
+        quotable = {titles_by_line.get(line), *get_row(visible, bisect_left(grid.lines, line))}
+        text = " · ".join(filter(quotable.__contains__, texts))[:_MAX_TEXT_LENGTH]
         lines.append(DoubtfulLine(line, key, text, reason, answer, answer == saved.get(key)))
     numbers = (key.removeprefix(TITLE_PREFIX) for key in answers if key.startswith(TITLE_PREFIX))
     chosen, asked = set(map(int, filter(str.isdecimal, numbers))), {line.line for line in lines}

@@ -88,6 +88,26 @@ def test_hidden_column_that_may_restrict_is_asked_about():
     assert read(build_hidden_columns((1, [["Title", "NDA"], ["Fog", "yes"], ["Mist", "no"]]))).doubts
 
 
+@pytest.mark.parametrize("note", ["confidential: author dispute", "Please call us about the dispute"])
+def test_hidden_cells_are_quoted_only_if_their_column_is_included(note):
+    rows = [["Title", "Notes"], ["Fog", ""], ["Elm Bear", note], ["", note], ["Rain", ""]]
+    data = build_hidden_columns((1, rows))
+    asked = read(data)
+    assert asked.doubts.is_open
+    answered = read(data, answers={line.key: "omit" for line in asked.doubts.lines})
+    for result in (asked, answered):
+        assert "dispute" not in repr((result.doubts, result.report))
+    included = read(data, answers={"hidden-columns": "include"})
+    assert "dispute" in repr(included.doubts.lines)
+    assert "dispute" in repr(included.report.top)
+
+
+def test_skipped_rows_do_not_quote_hidden_cells():
+    rows = [["Works", "Old dispute"], ["Title", "Notes", "Year"], *[["Fog", "New dispute", "2001"]] * 2]
+    skipped = read(build_hidden_columns((1, rows))).report.reported_skips
+    assert [row.text for row in skipped] == ["Works", "Fog, 2001"]
+
+
 def test_hidden_listing_of_a_later_sheet_restricts():
     later = [["Listing", "Title", "Year"], ["Recipient only", "Mist", "2002"]]
     rows = read(build_hidden_columns((None, ROWS), (0, later)), how=BOTH_SHEETS).rows
