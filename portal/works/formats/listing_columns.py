@@ -22,11 +22,15 @@ from portal.works.fields.cell_text import CellError
 from portal.works.fields.columns import WorkField, load_synonyms
 from portal.works.fields.schema import WORKS_SCHEMA, resolve_ditto
 from portal.works.fields.work import WorkListing
+from portal.works.formats.doubtful_lines import find_marks
 
 UNRELATED: Final = "unrelated"
 _MAX_OFFERED_VALUES: Final = 4
+_MAX_EXAMINED_VALUES: Final = 50
 _LISTING_HEADINGS: Final = frozenset(load_synonyms("columns")).difference(load_synonyms("negated_columns"))
-_PERMISSION: Final = re.compile(r"掲載|公開|公表|\blist|\bpublic(?:ly)?\b|\bpublish\b|disclos|\binclu[ds]")
+_PERMISSION: Final = re.compile(
+    r"掲載|公開|公表|発表|解禁|\blist|\bpublic(?:ly)?\b|\bpublish\b|disclos|\binclu[ds]|announc"
+)
 _SECRECY: Final = re.compile(
     r"秘|機密|confiden|vertraulich|secret\b|embargo|\bnda\b|withh|[非不](?:公開|公表|掲載)"
 )
@@ -37,7 +41,11 @@ _NEGATION: Final = re.compile(
     r"(?<!/)\b(?:not?|non|never|cannot)\b|n['’]t|(?:un|non)disclos|restrict|prohibit|forbid|block|opt.?out"
     r"|remove|[非不未]|ない|禁止|制限|停止|拒否|(?<![a-z])ng\b"
 )
-_TICKS: Final = frozenset({"x", "1", "0", "ja", "nein", "有", "あり", "☐"})
+_YES: Final = frozenset({"1", "ja", "oui", "done", "cleared", "済", "済み", "解禁済", "発表済"})
+_OTHER_ANSWER: Final = re.compile(
+    r"[x0☐△?有無未]|あり|なし|未[定済]|まだ|保留|不明|(?:確認|調整)中|未(?:解禁|発表|公[開表])|nein|non"
+    r"|not yet|maybe|pending|tb[acd]|(?:yes|no|ok|ng|不?可) ?[-–—,(、].+"
+)
 
 
 @dataclass(frozen=True)
@@ -83,23 +91,19 @@ def unmap_guessed_listing(table: MappedTable, choices: ImportChoices) -> MappedT
 def find_doubtful_columns(
     grid: Grid, table: MappedTable, answers: Mapping[str, str]
 ) -> Iterator[DoubtfulColumn]:
-    """Yield the unread columns whose heading is about listing and whose cells may forbid it."""
-    matcher = HeadingMatcher(WORKS_SCHEMA, {})
+    """Yield the unread columns whose cells may forbid listing."""
+    lines = (*table.lines, *(table.marked.lines if table.marked else ()))
     for position, (heading, key) in enumerate(zip(table.layout.headings, table.layout.fields, strict=True)):
-        text = _fold(heading)
-        if key or not (
-            any(pattern.search(text) for pattern in (_PERMISSION, _SECRECY, _EXCLUSION))
-            or any(match.key == WorkField.consent for match in matcher.match(heading))
-        ):
+        if key:
             continue
         texts = accumulate(map(str.strip, grid.columns[position]), resolve_ditto)
         cells = dict(zip(grid.lines, texts, strict=True))
-        lines = (*table.lines, *(table.marked.lines if table.marked else ()))
-        values = [value for value, _count in Counter(map(cells.__getitem__, lines)).most_common()]
-        if not _may_restrict(heading, values):
+        counts = Counter(map(cells.__getitem__, lines))
+        if not _may_restrict(heading, counts):
             continue
+        values = [value for value, _count in counts.most_common()]
         options = _list_options(heading, values)
-        name = f"column-{digest_of([text, sorted(values)])[-16:]}"
+        name = f"column-{digest_of([_fold(heading), sorted(values)])[-16:]}"
         answer = answers[name] if answers.get(name) in options else ""
         prompt = msg("Does the column “%(column)s” show which works must not be listed?", column=heading[:60])
         labels = tuple((option, label) for option, (label, _values) in options.items())
@@ -107,11 +111,33 @@ def find_doubtful_columns(
         yield DoubtfulColumn(position, Question(name, prompt, labels, answer), withheld)
 
 
-def _may_restrict(heading: str, values: Sequence[str]) -> bool:
+def _may_restrict(heading: str, values: Counter[str]) -> bool:
     """Rule out a column that allows every work, or that holds other data, such as magazines or prices."""
     if not any(values) or all(_seems_to_allow(heading, value) for value in values):
         return False
-    return bool(_SECRECY.search(_fold(heading))) or any(map(_is_answer, values))
+    text = _fold(heading)
+    if _SECRECY.search(text):
+        return True
+    matches = HeadingMatcher(WORKS_SCHEMA, {}).match(heading)
+    if (
+        _PERMISSION.search(text)
+        or _EXCLUSION.search(text)
+        or any(m.key == WorkField.consent for m in matches)
+    ):
+        return any(map(_is_answer, values))
+    return _has_mixed_answers(values)
+
+
+def _has_mixed_answers(counts: Counter[str]) -> bool:
+    """Return True if the cells differ, and at least half of the filled ones answer a yes-or-no question."""
+    common = dict(counts.most_common(_MAX_EXAMINED_VALUES))
+    # Among other numbers, 0 and 1 are quantities.
+    has_numbers = any(value.isdecimal() and not _is_answer(value) for value in common)
+    answers = {value for value in common if _is_answer(value) and not (has_numbers and value.isdecimal())}
+    # A mark such as “confidential” gets its own line's question.
+    answers -= find_marks(answers)
+    filled = counts.total() - counts[""]
+    return len(set(map(_fold, common))) > 1 and 2 * sum(map(common.__getitem__, answers)) >= filled
 
 
 def _list_options(heading: str, values: Sequence[str]) -> dict[str, tuple[LazyMessage, frozenset[str]]]:
@@ -147,11 +173,12 @@ def is_listing_heading(heading: str) -> bool:
 def _seems_to_allow(heading: str, value: str) -> bool:
     if is_negated(heading):
         return not value or is_negation(value) or _fold(value) in {"no", "n", "nein", "false", "0", "いいえ"}
-    return read_listing(value) is WorkListing.public
+    return _fold(value) in _YES or read_listing(value) is WorkListing.public
 
 
 def _is_answer(value: str) -> bool:
-    return _fold(value) in _TICKS or read_listing(value) is not None
+    text = _fold(value)
+    return text in _YES or bool(_OTHER_ANSWER.fullmatch(text)) or read_listing(value) is not None
 
 
 def _fold(text: str) -> str:

@@ -67,12 +67,28 @@ def test_doubtful_line_is_asked_about_and_nothing_is_decided(text, line, reason)
         "Title,Listing\nFog,withheld\nDew,confidential\nIce,public\n",
         "Title,Listing\nFog (confidential),withheld\n",
         "Title,掲載媒体,List price\nFog,月刊霧,12\nDew,週刊露,15\n",
+        "Title,Episodes\nFog,1\nDew,1\nIce,12\n",
+        "Title,Illustrated\nFog,No\nDew,no\n",
+        "Title,Remarks\nFog,OK\nDew,Reprint\nIce,Boxed\n",
         "Title,Status\nFog,In print\nDew,Out of print\n",
         "Title,OK to publish,Under NDA\nFog,yes,no\nDew,yes,\n",
     ],
 )
 def test_ordinary_list_raises_no_question(text):
     assert not read(text).doubts
+
+
+@pytest.mark.parametrize("heading", ["OK to announce?", "Legal"])
+def test_answers_mixed_with_other_text_raise_a_question(heading):
+    text = f"Title,{heading}\nFog,Yes\nDew,No\nIce,Not yet\nMist,\nHail,ask Tom\n"
+    (question,) = read(text).doubts.columns
+    assert list(listings(answer_all(text, question.options[0][0])).values()) == [None, *["withheld"] * 4]
+
+
+@pytest.mark.shared("catalogue")
+def test_real_lists_raise_no_question(shared_data):
+    paths = list((shared_data / "catalogue/works").glob("*.csv"))
+    assert (len(paths), [path.name for path in paths if read(path.read_bytes()).doubts]) == (36, [])
 
 
 def test_each_answer_decides_its_line():
@@ -138,6 +154,13 @@ def test_staff_list_a_marked_line_only_if_the_company_said_so():
         ("掲載NG（○を記入）", "○", ""),
         ("書簡への掲載", "×", "○"),
         ("状態", "非公開", "公開"),
+        ("OK to announce?", "Not yet", "Yes"),
+        ("Cleared for release", "No", "Yes"),
+        ("情報解禁", "未", "済"),
+        ("発表可否", "×", "○"),
+        ("Legal", "No - ask Tom", "Yes"),
+        ("Ready", "0", "1"),
+        ("法務", "", "○"),
     ],
 )
 def test_column_that_may_forbid_listing_gets_one_question(heading, forbids, allows):
