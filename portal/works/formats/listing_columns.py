@@ -55,6 +55,8 @@ class DoubtfulColumn:
     position: int
     question: Question
     withheld: frozenset[int]
+    covers_marks: bool
+    """True if the question replaces those about the marks in the column's cells."""
 
 
 def is_negated(heading: str) -> bool:
@@ -108,24 +110,24 @@ def find_doubtful_columns(
         prompt = msg("Does the column “%(column)s” show which works must not be listed?", column=heading[:60])
         labels = tuple((option, label) for option, (label, _values) in options.items())
         withheld = frozenset(line for line in lines if answer and cells[line] in options[answer][1])
-        yield DoubtfulColumn(position, Question(name, prompt, labels, answer), withheld)
+        covers_marks = answer in {"", UNRELATED} and _is_about_listing(heading)
+        yield DoubtfulColumn(position, Question(name, prompt, labels, answer), withheld, covers_marks)
 
 
 def _may_restrict(heading: str, values: Counter[str]) -> bool:
     """Rule out a column that allows every work, or that holds other data, such as magazines or prices."""
     if not any(values) or all(_seems_to_allow(heading, value) for value in values):
         return False
-    text = _fold(heading)
-    if _SECRECY.search(text):
-        return True
+    if not _is_about_listing(heading):
+        return _has_mixed_answers(values)
+    return bool(_SECRECY.search(_fold(heading))) or any(map(_is_answer, values))
+
+
+def _is_about_listing(heading: str) -> bool:
     matches = HeadingMatcher(WORKS_SCHEMA, {}).match(heading)
-    if (
-        _PERMISSION.search(text)
-        or _EXCLUSION.search(text)
-        or any(m.key == WorkField.consent for m in matches)
-    ):
-        return any(map(_is_answer, values))
-    return _has_mixed_answers(values)
+    return any(pattern.search(_fold(heading)) for pattern in (_PERMISSION, _SECRECY, _EXCLUSION)) or any(
+        match.key == WorkField.consent for match in matches
+    )
 
 
 def _has_mixed_answers(counts: Counter[str]) -> bool:

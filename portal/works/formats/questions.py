@@ -21,7 +21,7 @@ from portal.table_imports.tables.values.text import is_ditto
 from portal.works.fields.columns import TITLE_DITTOS, TITLE_FIELDS, WorkField
 from portal.works.formats.doubtful_lines import find_marks, find_remarks
 from portal.works.formats.doubts import TITLE_PREFIX, DoubtfulLine, Doubts, LineAnswer, Reason
-from portal.works.formats.listing_columns import UNRELATED, find_doubtful_columns
+from portal.works.formats.listing_columns import find_doubtful_columns
 
 NOT_A_WORK: Final = msg("Left out as not a work")
 MAX_OTHER_TITLES: Final = 2_000
@@ -47,7 +47,7 @@ def ask_about_table(
     in_effect = {**saved, **answers}
     columns = list(find_doubtful_columns(grid, table, in_effect))
     # A column's own question covers its marks, except those that a restricting answer leaves listed.
-    covered = {column.position for column in columns if column.question.answer in {"", UNRELATED}}
+    covered = {column.position for column in columns if column.covers_marks}
     titles = _list_titles(table)
     lines, visible = [], blank_hidden_cells(grid, table.blocks)
     titles_by_line = dict(zip(table.lines, titles, strict=True))

@@ -85,6 +85,11 @@ def test_answers_mixed_with_other_text_raise_a_question(heading):
     assert list(listings(answer_all(text, question.options[0][0])).values()) == [None, *["withheld"] * 4]
 
 
+def test_mark_in_an_unrelated_yes_or_no_column_keeps_its_question():
+    result = answer_all("Title,Illustrated\nFog,Yes\nDew,No\nIce,Confidential\n", "unrelated")
+    assert [(line.line, line.reason, line.answer) for line in result.doubts.lines] == [(4, "mark", "")]
+
+
 @pytest.mark.shared("catalogue")
 def test_real_lists_raise_no_question(shared_data):
     paths = list((shared_data / "catalogue/works").glob("*.csv"))
