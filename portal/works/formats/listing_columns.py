@@ -104,7 +104,7 @@ def find_doubtful_columns(
         if not _may_restrict(heading, counts):
             continue
         values = [value for value, _count in counts.most_common()]
-        options = _list_options(heading, values)
+        options = _list_options(heading, values, is_hidden=position in table.layout.hidden_columns)
         name = f"column-{digest_of([_fold(heading), sorted(values)])[-16:]}"
         answer = answers[name] if answers.get(name) in options else ""
         prompt = msg("Does the column “%(column)s” show which works must not be listed?", column=heading[:60])
@@ -142,16 +142,21 @@ def _has_mixed_answers(counts: Counter[str]) -> bool:
     return len(set(map(_fold, common))) > 1 and 2 * sum(map(common.__getitem__, answers)) >= filled
 
 
-def _list_options(heading: str, values: Sequence[str]) -> dict[str, tuple[LazyMessage, frozenset[str]]]:
-    """Return each answer's label and the values that it withholds. The first is the cautious one."""
-    offered = [value for value in sorted(values, key=_is_answer, reverse=True) if value][:_MAX_OFFERED_VALUES]
+def _list_options(
+    heading: str, values: Sequence[str], *, is_hidden: bool
+) -> dict[str, tuple[LazyMessage, frozenset[str]]]:
+    """Return each answer's label and the values that it withholds. The first is the cautious one.
+
+    The labels for a hidden column quote nothing but a plain yes or no.
+    """
+    quotable = [value for value in values if value and (not is_hidden or read_listing(value))]
+    offered = sorted(quotable, key=_is_answer, reverse=True)[:_MAX_OFFERED_VALUES]
     allowing = [value for value in offered if _seems_to_allow(heading, value)]
     everything, options = frozenset(values), {}
     for value in allowing:
         label = msg("Yes: withhold all works except those with “%(text)s”", text=value[:60])
         options[f"except-{digest_of(value)[-16:]}"] = (label, everything - {value})
-    if len(offered) > 1:
-        options["filled"] = (msg("Yes: withhold the works with anything in this column"), everything - {""})
+    options["filled"] = (msg("Yes: withhold the works with anything in this column"), everything - {""})
     for value in offered:
         label = msg("Yes: withhold the works with “%(text)s”", text=value[:60])
         options[f"only-{digest_of(value)[-16:]}"] = (label, frozenset({value}))

@@ -102,6 +102,14 @@ def test_hidden_cells_are_quoted_only_if_their_column_is_included(note):
     assert "dispute" in repr(included.report.top)
 
 
+def test_question_about_a_hidden_column_does_not_quote_its_notes():
+    rows = [["Title", "NDA"], ["Fog", "until the dispute ends"], ["Mist", ""]]
+    (question,) = read(build_hidden_columns((1, rows))).doubts.columns
+    assert "dispute" not in repr(question)
+    rows = read(build_hidden_columns((1, rows)), answers={question.key: "filled"}).rows
+    assert [row.title for row in rows if row.consent == "withheld"] == ["Fog"]
+
+
 def test_skipped_rows_do_not_quote_hidden_cells():
     rows = [["Works", "Old dispute"], ["Title", "Notes", "Year"], *[["Fog", "New dispute", "2001"]] * 2]
     skipped = read(build_hidden_columns((1, rows))).report.reported_skips
