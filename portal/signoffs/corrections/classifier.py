@@ -216,9 +216,9 @@ def _compare_passage(passage: _Passage, names: Collection[str]) -> Iterator[Flag
         _tokenize(passage.before, passage.language), _tokenize(passage.after, passage.language)
     ):
         category = _classify_run(before, after, passage.language)
-        if category in BLOCKING_CATEGORIES and _fixes_misspelling(before, after, passage.language):
+        if category in BLOCKING_CATEGORIES and _fixes_misspelling(before, after, passage):
             category = ChangeCategory.wording
-            respelled = re.sub(rf"\b{re.escape(before[0].text)}\b", after[0].text, respelled, count=1)
+            respelled = re.sub(rf"\b{re.escape(_join_words(before))}\b", after[0].text, respelled, count=1)
         refused = (
             category in BLOCKING_CATEGORIES
             or passage.kind == "demand"
@@ -300,9 +300,12 @@ def _classify_run(before: Sequence[_Word], after: Sequence[_Word], language: str
     return next((category for category in by_severity if category in categories), ChangeCategory.wording)
 
 
-def _fixes_misspelling(before: Sequence[_Word], after: Sequence[_Word], language: str) -> bool:
-    is_one_english_word = language.partition("-")[0] == "en" and len(before) == len(after) == 1
-    return is_one_english_word and is_misspelling(before[0].text, after[0].text)
+def _fixes_misspelling(before: Sequence[_Word], after: Sequence[_Word], passage: _Passage) -> bool:
+    return (
+        passage.language.partition("-")[0] == "en"
+        and (len(before) == 1 or _join_words(before) in passage.before)  # Not split by punctuation.
+        and is_misspelling(_join_words(before), _join_words(after))
+    )
 
 
 def _is_negated_by_affix(before: Sequence[_Word], after: Sequence[_Word]) -> bool:
@@ -346,6 +349,8 @@ def _tokenize_latin(text: str, lists: Mapping[str, Collection[str]]) -> Iterator
         key = word.lower() if is_first or word.lower() == "it's" else word
         key = _load_misspellings().get(key, key) if lists else key
         category = _classify_word(key if key.islower() else word, lists, is_first=is_first)
+        if lists and (previous_key.lower(), key.lower()) == ("up", "to"):
+            category = ChangeCategory.force
         if lists and key == previous_key and key.isalpha() and category in {None, ChangeCategory.force}:
             continue  # Ignore an accidentally repeated word.
         previous_key = key

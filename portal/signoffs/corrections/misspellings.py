@@ -10,7 +10,7 @@ from typing import Final
 
 from rapidfuzz.distance import OSA
 
-_CONFUSED_PAIRS: Final = ({"form", "from"}, {"then", "than"})
+_CONFUSED_PAIRS: Final = ({"form", "from"}, {"then", "than"}, {"to", "too"})
 
 
 def is_similar_spelling(before: str, after: str) -> bool:
@@ -26,8 +26,8 @@ def is_similar_spelling(before: str, after: str) -> bool:
 def is_misspelling(written: str, intended: str) -> bool:
     """Return True if *written* may be a typo for the protected word *intended*.
 
-    That is a spelling one edit away that is not itself a word ("adn", but not "now" for "not"), or one of two
-    commonly confused pairs.
+    That is a spelling one edit away that is not itself a word ("adn", but not "now" for "not"), the word with a
+    stray space in it ("with out", but not "now here"), or one of three commonly confused pairs.
     """
     written, intended = written.lower(), intended.lower()
     if {written, intended} in _CONFUSED_PAIRS:
@@ -35,8 +35,8 @@ def is_misspelling(written: str, intended: str) -> bool:
     real_words = _load_similar_words().get(intended)
     return (
         real_words is not None
-        and written.replace("'", "").isalpha()
-        and written not in real_words.split()
+        and (written.replace("'", "").isalpha() or written.replace(" ", "") == intended)
+        and written not in {*real_words.split(), "now here"}
         and OSA.distance(written, intended) == 1
     )
 
