@@ -214,3 +214,22 @@ def test_file_is_not_read_without_the_permission_to_import(portal):
     body = operations.RegistryImport(file={"name": "m.csv", "content": "not base64"}, digest="")
     with pytest.raises(Forbidden):
         operations._prepare_import(make_actor(Role.viewer), body)
+
+
+@pytest.mark.parametrize("email", ["ida@ivy.example", ""])
+def test_blank_cells_change_nothing(api, email):
+    details = {"code": "M-17", "weight": 5, "category": "games", "kind": "association", "country": "GB"}
+    contact = {"contact_name": "Ida Voss", "contact_title": "Director", "contact_email": email}
+    stored = api.post("/api/v1/members", json={"names": {"en": "Ivy Press"}, **details, **contact}).json
+    header = "name_en,slug,weight,category,kind,country,contact_name,contact_title,contact_email"
+    for address in {"", email}:
+        assert list_outcomes(sync(api, f"{header}\nIvy Press,,,,,,,,{address}\n")) == ["same"]
+        assert api.get(f"/api/v1/members/{stored['id']}").json == stored
+
+
+def test_new_address_with_blank_name_inherits_no_name_or_title(api):
+    contact = {"contact_name": "Ida Voss", "contact_title": "Director", "contact_email": "ida@ivy.example"}
+    stored = api.post("/api/v1/members", json={"names": {"en": "Ivy Press"}, **contact}).json
+    sync(api, "name_en,contact_name,contact_title,contact_email\nIvy Press,,,office@ivy.example\n")
+    member = api.get(f"/api/v1/members/{stored['id']}").json
+    assert [member[key] for key in contact] == ["", "", "office@ivy.example"]

@@ -55,9 +55,8 @@ class SheetCompany:
 
     @property
     def specified(self) -> frozenset[str]:
-        """The fields that the rows specify. An empty cell clears neither the country nor the language."""
-        kept = {"country", "contact_language"}
-        return frozenset(key for key, text in self.values.items() if text or key not in kept)
+        """The fields that the rows specify. An empty cell specifies nothing."""
+        return frozenset(key for key, text in self.values.items() if text)
 
     def add_row(
         self, line: int, values: Mapping[str, str], mark: Mark, status: str, contact_status: str = ""

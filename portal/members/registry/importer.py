@@ -2,8 +2,8 @@
 
 A row matches a member by code, then by corporate number, then by LEI, and then by a name, unless they have
 different identifiers. Columns and members missing from the file are left unchanged: an import never deletes.
-Neither does an invalid cell or a placeholder replace a stored value, and what a hidden or crossed-out row
-matches stays as stored.
+Neither does a blank or invalid cell or a placeholder replace a stored value, and what a hidden or crossed-out
+row matches stays as stored.
 """
 
 from __future__ import annotations
@@ -259,8 +259,6 @@ class Comparison:
             if not (differing or is_renamed(row, hits[0])):
                 member = hits[0]
                 specified -= self.find_known_names(row, member)
-        if member and member.id in self.marked:  # A skipped row may hold the values that these rows lack.
-            specified -= {key for key, text in company.values.items() if not text} - CONTACT_FIELDS
         if member and self.keeps_contact(company, member):
             row, specified = replace(row, contact_name=None), specified - CONTACT_FIELDS
         columns = _choose_columns(
@@ -330,19 +328,20 @@ def _apply_line(session: Session, act: Actor, line: ImportLine, member: MemberVi
 def _choose_columns(
     row: MemberRow, specified: frozenset[str], member: MemberView | None, *, has_addresses: bool
 ) -> frozenset[str]:
-    """Return the columns to update, so that a new contact inherits no address, job title or language."""
+    """Return the columns to update, so that a new contact inherits none of the former one's details."""
     if member is None or row.contact_name in {None, member.contact_name}:
         return specified
     if not member.contact_email:
-        return specified | {"contact_title", "contact_language"} if member.contact_name else specified
+        is_replaced = row.contact_name and member.contact_name
+        return specified | {"contact_title", "contact_language"} if is_replaced else specified
     if "contact_email" not in specified:
         return (
             specified - {"contact_name", "contact_title", "contact_language"} if has_addresses else specified
         )
     return (
         specified
-        if row.contact_email == member.contact_email
-        else specified | {"contact_title", "contact_language"}
+        if address_key(row.contact_email) == address_key(member.contact_email)
+        else specified | CONTACT_FIELDS
     )
 
 

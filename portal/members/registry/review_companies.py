@@ -384,7 +384,7 @@ class CompanyReviewer:
         has_addresses = member.contact_email and "contact_email" in comparison.parsed.columns
         if company.people or has_addresses or comparison.keeps_contact(company, member):
             kept |= CONTACT_FIELDS  # People are decided one by one, and an empty cell removes nobody.
-        filled = frozenset(key for key, text in company.values.items() if text)
+        filled = company.specified
         if (
             row.contact_name
             and member.contact_name not in {"", row.contact_name}
