@@ -45,6 +45,7 @@ _INTERNAL_FIELDS: Final = frozenset(
         "revision",
         "submission",
         "consents",
+        "entries",
         "table",
         "import-settings",
         "import-state",

@@ -17,7 +17,7 @@ from flask_login import current_user
 from flask_wtf import FlaskForm
 from flask_wtf.csrf import generate_csrf
 from markupsafe import Markup
-from werkzeug.datastructures import CombinedMultiDict, MultiDict
+from werkzeug.datastructures import CombinedMultiDict, FileStorage, MultiDict
 from wtforms import Field, FileField, HiddenField, MultipleFileField, PasswordField, StringField
 from wtforms.csrf.core import CSRFTokenField
 from wtforms.i18n import messages_path
@@ -90,6 +90,24 @@ def _load_wtforms_translations(tag: str) -> gettext.NullTranslations:
     return gettext.translation("wtforms", messages_path(), [tag.replace("-", "_")], fallback=True)
 
 
+def _drop_rejected(uploads: list[FileStorage], messages: set[str], lost_name: str) -> list[FileStorage]:
+    """Return the *uploads* that no error names, or none of them if the errors name no file.
+
+    An error refers to the longest name in it, because "big scan.pdf" contains "scan.pdf". Files that share a
+    name all stay, because the error may concern only one of them.
+    """
+    aliases = [{upload.filename or "", get_upload_name(upload)} for upload in uploads]
+    names = {lost_name}.union(*aliases)
+    named = {max((name for name in names if name in text), key=len, default="") for text in messages}
+    if named == {""}:
+        return []
+    return [
+        upload
+        for upload, own in zip(uploads, aliases, strict=True)
+        if not own & named or aliases.count(own) > 1
+    ]
+
+
 class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
     """The base form: adds the CSRF token and the seat field, and cleans text with `_clean_input`."""
 
@@ -119,18 +137,14 @@ class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
         def keep_files(self, field: Field) -> list[ChosenFile]:
             """Keep the files submitted in *field*, which ``ui.file_drop`` is about to show again.
 
-            Files that the field rejected are dropped: those that its errors name, or else all of them.
             A question about a file belongs on the field that takes the answer, so the file stays.
             """
             uploads = list_uploads(field.name)[: None if self.takes_several(field) else 1]
             form = next(form for form in g.forms if form.meta is self)
             messages = [*field.errors]
             messages += [one.sentence for one in form.problems if one.where in (field.name, field.short_name)]
-            if text := " ".join(map(str, messages)):
-                others = [upload for upload in uploads if get_upload_name(upload) not in text]
-                lost_name = g.get("lost_files", {}).get(field.name)
-                uploads = others if others != uploads or (lost_name and lost_name in text) else []
-            return keep_files(field.name, uploads)
+            lost_name = g.get("lost_files", {}).get(field.name, "")
+            return keep_files(field.name, _drop_rejected(uploads, set(map(str, messages)), lost_name))
 
         def takes_several(self, field: Field) -> bool:
             """Return True if the file field accepts more than one file."""

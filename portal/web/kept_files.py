@@ -61,7 +61,7 @@ def keep_all_files() -> list[ChosenFile]:
 
 
 def restore_files() -> None:
-    """Add the kept files to the request's uploads. A new file replaces a kept one of the same name.
+    """Add the kept files to the request's uploads. New files come first, so a single-file field uses one.
 
     Sets ``g.lost_files`` to the name of a file that is gone, by field. Raises `RequestEntityTooLarge` if the
     files together exceed the route's limit.
@@ -69,12 +69,9 @@ def restore_files() -> None:
     if request.method in SAFE_METHODS or not _may_keep() or KEPT_FIELD not in request.form:
         return
     files, size = list(request.files.items(multi=True)), request.content_length or 0
-    chosen = {(field, get_upload_name(upload)) for field, upload in files}
     g.kept_tokens, g.lost_files = {}, {}
     for token in dict.fromkeys(request.form.getlist(KEPT_FIELD)):
         field, _, name = token.partition("/")[2].partition("/")
-        if (field, name) in chosen:
-            continue
         if (data := _get_backend().read(_build_object_name(token))) is None:
             g.lost_files[field] = name
             continue

@@ -18,7 +18,7 @@ from portal.identity.people.service import create_person
 from portal.members.registry.service import set_association
 from portal.members.seats import service as seats_service
 from portal.members.seats.service import end_seat, list_person_seats, seat_for_session
-from portal.web.form_recovery import capture_form
+from portal.web.form_recovery import SavedForm, capture_form
 from tests.conftest import ROOT
 from tests.identity.pages import Browser, PageValidator, small_app
 from tests.members.conftest import ASSOCIATION, PASSWORD, make_member
@@ -306,3 +306,9 @@ def test_language_switch_on_error_page_returns_to_safe_local_url(browser, person
     assert get_next_url(not_found) == "/"
     assert get_next_url(browser.client.get("/account/password")) == "/"  # 405
     assert get_next_url(browser.client.get("/nothing?y=2")) == "/nothing?y=2"
+
+
+def test_digests_of_a_countersignature_are_not_listed_as_typed(app):
+    fields = (("entries", f"sha256:{'a' * 64} sha256:{'b' * 64}"), ("name", "Aya"))
+    with app.test_request_context():
+        assert SavedForm("/", fields, has_files=False).filled_fields == (("", "Aya"),)

@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 import lxml.html
 import pytest
-from flask import g
+from flask import g, request
 from wtforms import MultipleFileField
 
 from portal import db
@@ -130,20 +130,42 @@ def test_file_that_its_own_field_rejected_is_not_kept(client):
 
 @pytest.mark.variation
 @pytest.mark.parametrize(
-    ("error", "kept"),
-    [("b.pdf is empty.", ["a.pdf"]), ("Attach a PDF.", []), ("c.pdf is gone.", ["a.pdf", "b.pdf"])],
+    ("names", "error", "kept"),
+    [
+        (["a.pdf", "b.pdf"], "b.pdf is empty.", ["a.pdf"]),
+        (["a.pdf", "b.pdf"], "Attach a PDF.", []),
+        (["a.pdf", "b.pdf"], "lost a.pdf is gone.", ["a.pdf", "b.pdf"]),
+        (["scan.pdf", "big scan.pdf"], "big scan.pdf is too large.", ["scan.pdf"]),
+        (["scan.pdf", "big scan.pdf"], "scan.pdf is empty.", ["big scan.pdf"]),
+        (["a.pdf", "回答\u3000書.docx"], "回答\u3000書.docx is not valid.", ["a.pdf"]),
+        (["a.pdf", "回答\u3000書.docx"], "回答書.docx is not valid.", ["a.pdf"]),
+        (["scan.pdf", "scan.pdf"], "scan.pdf is empty.", ["scan.pdf", "scan.pdf"]),
+    ],
 )
-def test_error_that_names_one_of_several_files_keeps_the_others(app, monkeypatch, error, kept):
+def test_error_that_names_one_of_several_files_keeps_the_others(app, monkeypatch, names, error, kept):
     class FilesForm(forms.Form):
         files = MultipleFileField()
 
     monkeypatch.setattr(forms, "keep_files", lambda _, uploads: [upload.filename for upload in uploads])
-    data = {"files": [(io.BytesIO(b"x"), name) for name in ("a.pdf", "b.pdf")]}
+    data = {"files": [(io.BytesIO(b"x"), name) for name in names]}
     with app.test_request_context(method="POST", data=data):
-        g.lost_files = {"files": "c.pdf"}
+        g.lost_files = {"files": "lost a.pdf"}
         form = FilesForm(meta={"csrf": False})
         form.files.errors = [error]
         assert form.meta.keep_files(form.files) == kept
+
+
+@pytest.mark.variation
+def test_new_file_does_not_displace_a_kept_file_of_the_same_name(client, monkeypatch):
+    received = []
+
+    def record(*_, given, **__):
+        received.extend([given, len(request.files.getlist("logo"))])
+
+    monkeypatch.setattr(letterhead, "update_letterhead", record)
+    tokens = read_tokens(submit_invalid(client))
+    submit(client, PATH, logo=(io.BytesIO(b"second"), "ロゴ.png"), kept_files=tokens)
+    assert received == [{"logo": b"second"}, 2]
 
 
 def test_kept_file_is_not_given_to_another_session(app, user, client, saved):
