@@ -11,6 +11,7 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage
 from portal.letters.issuance import cancellation
 from portal.letters.issuance import service as issuance
+from portal.lib.storage.backend import StorageUnavailableError
 from portal.tasks import service as tasks
 from portal.tasks.dto import TaskView
 
@@ -27,6 +28,12 @@ class SealingStatus:
     @property
     def awaits_timestamp(self) -> bool:
         return (self.error or "").startswith(issuance.TIMESTAMP_WAIT_PREFIX)
+
+    @property
+    def storage_problem(self) -> LazyMessage | None:
+        """The message to show instead of an ``error`` that names the server's paths."""
+        is_storage_error = (self.error or "").startswith(StorageUnavailableError.__name__)
+        return StorageUnavailableError.sentence if is_storage_error else None
 
     @property
     def grace_minutes(self) -> int:

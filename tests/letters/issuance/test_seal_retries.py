@@ -1,6 +1,7 @@
 """Sealing a numbered letter is retried indefinitely, and failures are reported."""
 
 from datetime import timedelta
+from unittest.mock import Mock
 
 import pytest
 import sqlalchemy as sa
@@ -10,7 +11,9 @@ from portal.core.actor import system_actor
 from portal.jobs import queue
 from portal.jobs.queue import list_failing_jobs
 from portal.letters.issuance import service as issuance
+from portal.letters.issuance.sealing_status import get_sealing_status
 from portal.letters.models import Issue, IssueState
+from portal.lib.storage.backend import StorageUnavailableError
 from portal.notifications import delivery, mailer
 from tests.letters.world import open_test_installation
 
@@ -81,3 +84,12 @@ def test_issuing_again_requeues_a_permanently_failed_seal_job(reserved, installa
     )
     worker.drain(at)
     assert get_issue_state() is IssueState.sealed
+
+
+@pytest.mark.integration
+def test_storage_failure_is_shown_without_the_servers_path(reserved, installation, monkeypatch):
+    error = StorageUnavailableError("/srv/files cannot be written: [Errno 28]")
+    monkeypatch.setattr(issuance, "render_letter_pdf", Mock(side_effect=error))
+    app.make_worker(installation).drain(reserved.staff.at)
+    issue_id = db.fetch(lambda session: session.scalars(sa.select(Issue.id)).one())
+    assert db.read(get_sealing_status, reserved.staff, issue_id).storage_problem == error.sentence
