@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import signal
 import sys
 from datetime import UTC, datetime
 from pathlib import Path
@@ -67,6 +68,7 @@ def backup(file: Path, keys: Path | None) -> None:
 
     require_database()
     act = get_command_actor()
+    handler = signal.signal(signal.SIGTERM, signal.default_int_handler)  # Ctrl-C deletes the partial file.
     try:
         passphrase = _read_passphrase(keys)
         result = create_backup(file, act, house=load_installation(), passphrase=passphrase)
@@ -74,13 +76,8 @@ def backup(file: Path, keys: Path | None) -> None:
         exit_with_error(error)
     except OSError as error:
         _exit_with_os_error(file, error)
-    shares_disk = is_on_data_disk(file.parent, get_settings())
-    db.run(
-        save_record,
-        act,
-        Operation.data_disk_backup if shares_disk else Operation.manual_backup,
-        describe_backup(file, result, has_keys=bool(passphrase)) | {"shares_disk": shares_disk},
-    )
+    finally:
+        signal.signal(signal.SIGTERM, handler)
     print_message(
         msg(
             "Backup saved to %(file)s (log entries: %(entries)s, rows: %(rows)s, files: %(files)s).",
@@ -95,6 +92,13 @@ def backup(file: Path, keys: Path | None) -> None:
             msg("The backup does not include the keys. Store a copy of the “keys” folder securely.")
         )
     _report_missing_files(result.missing)
+    shares_disk = is_on_data_disk(file.parent, get_settings())
+    operation = Operation.data_disk_backup if shares_disk else Operation.manual_backup
+    details = describe_backup(file, result, has_keys=bool(passphrase)) | {"shares_disk": shares_disk}
+    try:
+        db.run(save_record, act, operation, details)
+    except PortalError as error:  # The backup is good, even if the data disk is too full to record it.
+        print_error(msg("System status will not show this backup. %(reason)s", reason=error.sentence))
     sys.exit(1 if result.missing else 0)
 
 
@@ -168,7 +172,7 @@ def restore(
     except PortalError as error:
         exit_with_error(error)
     except OSError as error:
-        _exit_with_os_error(file, error)
+        _exit_with_os_error(error.filename or house.settings.data_dir, error)
     finally:
         return_files_to_owner(house.settings)
     _report_restore(result, recovered)

@@ -6,3 +6,11 @@ document.addEventListener("submit", ({ target: form }) => {
   form.querySelectorAll(".field-bad").forEach((field) => field.classList.remove("field-bad"));
   form.querySelectorAll("[aria-invalid]").forEach((input) => input.removeAttribute("aria-invalid"));
 });
+
+// The page also stays after a download that needed passwords. Clear them once the browser has read the form.
+window.addEventListener("submit", ({ target: form, defaultPrevented }) => {
+  const note = form.querySelector("[data-download-note]");
+  if (!note || defaultPrevented) return;
+  note.hidden = false;
+  setTimeout(() => form.reset());
+});

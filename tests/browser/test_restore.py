@@ -37,6 +37,8 @@ def set_up_and_download(page: Page, link: str, path: Path) -> str:
     with page.expect_download() as download:
         page.get_by_role("button", name="Download").click()
     download.value.save_as(path)
+    assert page.get_by_text("Backup requested.").is_visible()
+    assert not any(field.input_value() for field in page.locator("[type=password]").all())
     return secret
 
 
@@ -72,5 +74,8 @@ def test_downloaded_backup_is_restored_on_the_setup_page_without_javascript(brow
         page.locator("#code").press("Enter")
         page.get_by_role("link", name="Settings", exact=True).first.wait_for()
         assert "Creators Alliance" in page.title()
+        status = page.goto(f"{new.url}/settings/status").text()
+        assert "Keys included" in status
+        assert ".rensho" not in status
         assert page.goto(f"{link}/restore").status == 404
         assert not list(new.data.glob("*.rensho"))

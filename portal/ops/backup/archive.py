@@ -7,13 +7,14 @@
 
 from __future__ import annotations
 
+import fcntl
 import hashlib
 import json
 import os
 import tempfile
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from io import TextIOWrapper
 from pathlib import Path
@@ -69,14 +70,17 @@ def create_backup_archive(path: Path) -> Iterator[tuple[BackupWriter, dict[str, 
     """Create a backup at *path* atomically. Yield its writer and a manifest for the caller to fill in.
 
     Only the current user can read the file. If two backups are written to the same *path* at once, the last
-    to finish wins. Raises `OSError`.
+    to finish wins. Partial backups that a killed process left in the folder are deleted. Raises `OSError`.
     """
+    _delete_partial_backups(path.parent)
     # Use a unique temporary name, because another backup may have the same target.
-    handle, name = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name[:99]}.", suffix=".part")
+    handle, name = tempfile.mkstemp(dir=path.parent, prefix=f".rensho-{path.name[:60]}.", suffix=".part")
     temp_path = Path(name)
     manifest: dict[str, Any] = {"format": BACKUP_FORMAT}
     try:
         with os.fdopen(handle, "wb") as file:
+            with suppress(OSError):  # Some network file systems have no locks.
+                fcntl.flock(file, fcntl.LOCK_EX)
             with ZipFile(file, "w", ZIP_DEFLATED, compresslevel=1) as archive:
                 writer = BackupWriter(archive)
                 yield writer, manifest
@@ -84,10 +88,20 @@ def create_backup_archive(path: Path) -> Iterator[tuple[BackupWriter, dict[str, 
                 archive.writestr(MANIFEST, json.dumps(manifest, ensure_ascii=False, indent=1))
             file.flush()
             os.fsync(file.fileno())
-        temp_path.replace(path)
+            temp_path.replace(path)
         sync_folder(path.parent)
     finally:
         temp_path.unlink(missing_ok=True)
+
+
+def _delete_partial_backups(folder: Path) -> None:
+    """Delete the temporary files that no running backup has locked. An empty one may not be locked yet."""
+    for path in folder.glob(".*rensho*.????????.part"):
+        with suppress(OSError):
+            if path.stat().st_size:
+                with path.open("r+b") as file:
+                    fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                    path.unlink()
 
 
 class BackupReader:

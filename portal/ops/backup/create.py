@@ -17,7 +17,8 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.core.actor import Actor
-from portal.core.errors import NotFound
+from portal.core.errors import NotFound, PortalError
+from portal.core.i18n.messages import msg
 from portal.letters.installation import Installation
 from portal.lib.storage.store import FileStore
 from portal.ops.backup import dump, key_encryption
@@ -42,7 +43,16 @@ def create_backup(
 
     *path* is left unchanged unless the backup succeeds. Raises `PortalError` or `OSError`.
     """
-    checkpoint = db.run(log.sign_checkpoint, act, key=house.log_key)
+    try:
+        checkpoint = db.run(log.sign_checkpoint, act, key=house.log_key)
+    except OSError as error:
+        raise PortalError(
+            msg(
+                "A backup must first write to the data folder, %(folder)s, but could not: %(reason)s",
+                folder=house.settings.data_dir,
+                reason=error.strerror or error,
+            )
+        ) from error
     keys = (
         None
         if passphrase is None

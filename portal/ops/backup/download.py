@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import os
+import secrets
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC
 from pathlib import Path
-from tempfile import TemporaryDirectory
+from tempfile import gettempdir
 from typing import Any, BinaryIO, Final
 
 from sqlalchemy.orm import Session
@@ -61,14 +63,16 @@ def create_download(installation: Installation, act: Actor, *, passphrase: str) 
     db.run(_log_request, act, name)  # A later entry would make the backup older than the log.
     passphrase = installation.settings.backup_passphrase or passphrase
     try:
-        with TemporaryDirectory(prefix="rensho-backup-") as folder:
-            path = Path(folder, name)
-            summary = create_backup(path, system_actor(act.at), house=installation, passphrase=passphrase)
-            details = describe_backup(path, summary, has_keys=True) | {"file": name}
-            return _Download(name, path.stat().st_size, path.open("rb"), system_actor(act.at), details)
+        # Downloads share a folder, so that each deletes what an interrupted one left.
+        path = Path(gettempdir(), f"rensho-backup-{secrets.token_hex(16)}")
+        summary = create_backup(path, system_actor(act.at), house=installation, passphrase=passphrase)
+        file = path.open("rb")
+        path.unlink()
     except OSError as error:
         reason = error.strerror or type(error).__name__
         raise PortalError(msg("The backup could not be created: %(reason)s", reason=reason)) from error
+    details = describe_backup(path, summary, has_keys=True) | {"file": name}
+    return _Download(name, os.fstat(file.fileno()).st_size, file, system_actor(act.at), details)
 
 
 def _log_request(session: Session, act: Actor, name: str) -> None:

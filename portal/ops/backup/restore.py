@@ -23,7 +23,7 @@ from portal.letters.installation import Installation, open_installation
 from portal.letters.seal.signer import SealKeyError
 from portal.letters.verification import register_check
 from portal.lib.storage.store import OWNER_OBJECT_NAME
-from portal.ops.backup import dump, handover, key_encryption, ownership
+from portal.ops.backup import dump, handover, key_encryption, ownership, rollback
 from portal.ops.backup.archive import BackupReader, InvalidBackupError, open_backup_archive
 from portal.ops.backup.file_refs import list_column_digests, list_required_digests
 from portal.ops.backup.running_mark import remove_mark
@@ -174,7 +174,7 @@ def load_backup(
 def record_last_backup(path: Path, backup: BackupReader, loaded: RestoreResult, act: Actor) -> None:
     """Record the restored backup as the last one. Its own tables know only of the one before."""
     details = {
-        "file": str(path.absolute()),
+        "file": "" if path.name == rollback.UPLOAD_NAME else str(path.absolute()),
         "has_keys": "keys" in backup.manifest["parts"],
         "missing": len(loaded.missing),
     }

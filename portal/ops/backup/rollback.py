@@ -21,6 +21,7 @@ from portal.lib.storage.factory import open_file_store
 from portal.lib.storage.store import OWNER_OBJECT_NAME, FileStore
 from portal.ops.backup import dump, handover
 
+UPLOAD_NAME: Final = "setup-page-upload.rensho"
 _JOURNAL: Final = "restore.journal"
 _FAILURE: Final = "restore.failure"
 _LINKS_TABLE: Final = "challenge"
@@ -29,7 +30,7 @@ _LINKS_TABLE: Final = "challenge"
 
 def get_upload_path(settings: Settings) -> Path:
     """Return where an uploaded backup is stored until it has been restored."""
-    return settings.data_dir / "setup-page-upload.rensho"
+    return settings.data_dir / UPLOAD_NAME
 
 
 @contextmanager

@@ -126,8 +126,6 @@ def _back_up(installation: Installation, folder: Path, prefix: str, act: Actor) 
     passphrase = settings.backup_passphrase or None
     path = folder / f"{prefix}-{act.at.astimezone(UTC):%Y%m%dT%H%M%SZ}.rensho"
     unverified = folder / f".{prefix}.unverified"
-    for leftover in folder.glob(f".{unverified.name}.*.part"):  # Left by a worker that was killed.
-        leftover.unlink()
     try:
         summary = create_backup(unverified, act, house=installation, passphrase=passphrase)
         with open_backup_archive(unverified) as backup:  # Checks the hash of every part.

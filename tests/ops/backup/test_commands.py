@@ -1,6 +1,7 @@
 """The ``backup`` and ``restore`` commands move an installation from one data folder to another."""
 
 import os
+import signal
 from dataclasses import replace
 from types import SimpleNamespace
 from urllib.error import URLError
@@ -13,6 +14,7 @@ from portal import db
 from portal.app import create_app
 from portal.cli.backup import restore
 from portal.config.environment import from_environment
+from portal.core.errors import DatabaseBusyError
 from tests.support.servers import running_portal
 
 
@@ -141,3 +143,23 @@ def test_wrong_passphrase_stops_a_recovery_unless_new_keys_are_accepted(tmp_path
         assert "passphrase is incorrect" in before
         assert "Authenticator apps" in before
     assert "The log is intact" in run_command(new, "doctor").output
+
+
+@pytest.mark.integration
+def test_terminated_backup_leaves_no_partial_file(tmp_path, monkeypatch):
+    run_command(tmp_path / "data", "init")
+    monkeypatch.setattr("portal.ops.backup.dump.dump_table", lambda *_: signal.raise_signal(signal.SIGTERM))
+    assert run_command(tmp_path / "data", "backup", str(tmp_path / "night.rensho")).exit_code == 1
+    assert not list(tmp_path.glob("*night*"))
+
+
+@pytest.mark.integration
+def test_backup_succeeds_if_the_data_disk_is_too_full_to_record_it(tmp_path, monkeypatch):
+    def fail(*_):
+        raise DatabaseBusyError
+
+    run_command(tmp_path / "data", "init")
+    monkeypatch.setattr("portal.ops.system.records.save_record", fail)
+    result = run_command(tmp_path / "data", "backup", str(tmp_path / "night.rensho"))
+    assert result.exit_code == 0
+    assert "System status will not show this backup" in result.output

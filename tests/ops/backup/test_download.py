@@ -111,8 +111,9 @@ def test_administrator_cannot_override_the_configured_passphrase(open_portal, tm
 def test_interrupted_or_failed_download_leaves_no_file_or_record(open_portal, tmp_path, monkeypatch):
     browser = open_portal()
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    (tmp_path / ".rensho-backup-killed.abcd1234.part").write_bytes(b"PK")
     submit(browser.client, PATH, **FIELDS).close()
     monkeypatch.setattr(download, "create_backup", Mock(side_effect=OSError(errno.ENOSPC, "No space left")))
     assert "No space left" in browser.post(PATH, 422, **FIELDS)
     assert Operation.manual_backup not in db.read(get_records, SYSTEM)
-    assert not list(tmp_path.glob("rensho-backup-*"))
+    assert not list(tmp_path.glob("*rensho-backup-*"))

@@ -5,6 +5,7 @@ import shutil
 import zipfile
 from dataclasses import replace
 from datetime import UTC, datetime
+from unittest.mock import Mock
 
 import pytest
 
@@ -190,3 +191,24 @@ def test_failed_backup_keeps_the_previous_file_and_leaves_no_partial_file(backup
         create.create_backup(backup, system_now(), house=installation)
     assert backup.read_bytes() == before
     assert not list(backup.parent.glob(".*.part"))
+
+
+def test_backup_deletes_only_abandoned_partial_backups(tmp_path):
+    abandoned, unrelated = tmp_path / ".rensho-monday.zip.abcd1234.part", tmp_path / ".film.abcd1234.part"
+    for path in (abandoned, unrelated):
+        path.write_bytes(b"PK")
+    with create_backup_archive(tmp_path / "running.zip") as (writer, _):
+        writer.data("keys", bytes(1 << 20))
+        with create_backup_archive(tmp_path / "tuesday.zip"):
+            pass
+    assert not abandoned.exists()
+    assert all(path.exists() for path in (unrelated, tmp_path / "running.zip", tmp_path / "tuesday.zip"))
+
+
+@pytest.mark.variation
+def test_backup_names_a_full_data_folder(backup, installation, monkeypatch):
+    append_log_entries(1)
+    monkeypatch.setattr("portal.audit.keys.write_file_atomically", Mock(side_effect=OSError(28, "No space")))
+    with pytest.raises(PortalError, match=r"data folder.*No space") as raised:
+        create.create_backup(backup, system_now(), house=installation)
+    assert str(installation.settings.data_dir) in str(raised.value)
