@@ -247,9 +247,9 @@ def test_removed_name_makes_the_copy_the_main_download_and_is_noted_before_sendi
     path, letter, visitor = publish(issued), issued.letter, app.test_client()
     staff, signer = client_of(app, issued.scenario.staff), client_of(app, issued.member(2))
     forms = [f"/issues/{letter.id}/{page}" for page in ("send?edition=public", "deliveries/new")]
-    assert not any("still shows any name" in staff.get(url).text for url in forms)
+    assert not any("still shows" in staff.get(url).text for url in forms)
     issued.run(supplements.withdraw_name, issued.member(0))
-    assert all("still shows any name" in staff.get(url).text for url in forms)
+    assert all("still shows" in staff.get(url).text for url in forms)
     for client, url in (
         (staff, f"/rounds/{letter.round_id}"),
         (signer, f"/rounds/{letter.round_id}/sign"),

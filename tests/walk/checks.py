@@ -22,7 +22,8 @@ def check_page(step: Step) -> Iterator[str]:
         return
     person, mail, page = step.tab.person, step.tab.mail, step.result
     is_revoked = mail is not None and person.has_lost(mail)
-    is_old = mail is not None and datetime.now(UTC) - mail.at > _MIN_LINK_LIFETIME
+    oldest = max(filter(None, (datetime.now(UTC) - _MIN_LINK_LIFETIME, person.links_expired_at)))
+    is_old = mail is not None and mail.at <= oldest
     is_link_refused = page.status == 404 and "signoffs/sign_expired.html" in page.templates
     if (is_link_refused and (is_revoked or is_old)) or (is_revoked and page.is_sign_in):
         return

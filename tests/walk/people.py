@@ -53,6 +53,8 @@ class Person:
     has_account: bool = False
     authenticator: str = ""
     used_code: Mail | None = None
+    links_expired_at: datetime | None = None
+    """When a recovery expired the links that this person had."""
     links_ended_at: datetime | None = None
     """When the person was last replaced or their link was resent, which revokes the links sent until then."""
     is_replaced: bool = False

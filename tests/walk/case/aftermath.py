@@ -118,7 +118,9 @@ def correspond(case: Case) -> Stage:
         return
     discreet = case.parts.discreet
     yield from case.manage(goals.DELIVER, address(f"{case.issue}/send"))
-    yield from case.manage(goals.RECORD_DELIVERY, address(f"{case.issue}/deliveries/new"), slip="slip.txt")
+    delivery = address(f"{case.issue}/deliveries/new")
+    tab = yield from case.manage(goals.RECORD_DELIVERY, delivery, slip="slip.txt")
+    open_links(case, (yield from case.pursue(tab, goals.SHARE_FILE)))
     reply = address(f"{case.issue}/responses/new")
     outcomes = {"demand_1": "met", "demand_2": "refused", "demand_3": "refused"}
     if case.options.has("naming"):
@@ -136,7 +138,7 @@ def correspond(case: Case) -> Stage:
         **outcomes,
     )
     notice = case.find_signer(discreet).inbox[-1]
-    open_links(case, (yield from case.pursue(tab, goals.SHARE_FILE)))
+    open_links(case, tab)
     enquiry = yield from case.answer(case.parts.newcomer, goals.ENQUIRE, exhibits="claim.txt")
     yield from case.press(enquiry, "claim.txt")
     tab = yield from case.answer(discreet, goals.OFFER_EVIDENCE)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime
+
 from portal.audit.hold import HOLD_MESSAGE
 from tests.walk.case.visits import Case, GoalMissed, Stage, aim_for
 from tests.walk.people import Person
@@ -32,5 +34,5 @@ def recover(case: Case, officer: Person) -> Stage:
         raise GoalMissed("The administrator's answer did not lead to a recovery")
     case.series = recovery.series
     for person in case.cast:
-        person.browser = None
+        person.browser, person.links_expired_at = None, datetime.now(UTC)
     yield case.wait(minutes=1)
