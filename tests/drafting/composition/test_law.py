@@ -47,7 +47,7 @@ def test_request_is_hedged_and_much_shorter_than_warning(law):
 @pytest.mark.variation
 def test_us_warning_states_protection_and_place_and_needs_registration_for_statutory_damages():
     unregistered = compose_text("us", clauses=())
-    assert "protected in the United States because" in unregistered
+    assert "protected in the United States if" in unregistered
     assert "take place in the United States" in unregistered
     assert "statutory damages" not in unregistered
     assert re.search(r"Works were registered.*statutory damages", compose_text("us"))

@@ -34,6 +34,19 @@ def get_text(composition, language="en"):
 
 
 @pytest.mark.parametrize(
+    ("language", "claim"),
+    [
+        ("en", r"Some of the Service’s outputs|outputs indicate|as here|because the outputs|in its output|you chose"),
+        ("en", r"The Service uses|Service’s outputs reproduce|Service delivers its|: you deliver|because they were"),
+        ("ja", r"生成物には|本サービスの生成物は|本件のように|(再現|生成|提供)して(います|おり|いると|いるコ)|ものであるため"),
+    ],
+)  # fmt: skip
+def test_default_clauses_assert_no_fact_that_the_questionnaire_lacks(language, claim):
+    defaults = [clause for clause in load_builtin_clauses() if not clause.optional]
+    assert [clause.id for clause in defaults if re.search(claim, clause.text[language])] == []
+
+
+@pytest.mark.parametrize(
     ("changes", "language", "salutation", "closing"),
     [
         ({}, "en", "Dear Sir or Madam,", "Yours faithfully,"),
@@ -99,7 +112,7 @@ def test_culture_clause_is_in_every_tone_and_remedies_only_in_warning(tone):
 @pytest.mark.parametrize(
     ("language", "narrow", "above", "phrases"),
     [
-        ("en", "Work", "above", ("whether or not it has been identified", "good faith", "in this letter", "all works", "transmitting output")),
+        ("en", "Work", "above", ("whether or not it has been identified", "good faith", "in this letter", "all works", "output that is derived")),
         ("ja", "本件作品", "上記", ("特定されているか否かを問わず", "誠実", "本書で求める", "全ての作品", "生成し、送信")),
     ],
 )  # fmt: skip
