@@ -202,6 +202,19 @@ def lacks_mail_server() -> bool:
     return not (settings.accepts_stored_mail and get_hooks().has_stored_mail_server())
 
 
+def describe_sending(confirmation: LazyMessage) -> LazyMessage:
+    """Return the *confirmation* that something was emailed or, if it cannot leave yet, where it went."""
+    if lacks_mail_server():
+        return msg("Saved. Emails will stay queued until an email server is set up.")
+    is_stored = uses_stored_mail_server()
+    if current_settings().mail == "inbox" and not is_stored:
+        return msg("Emails go only to the test inbox. %(confirmation)s", confirmation=confirmation)
+    is_unproven = is_stored and not db.read(get_hooks().has_mail_worked, current_actor())
+    if is_unproven or db.fetch(queue_status.get_reported_pause):
+        return msg("Saved. Emails will stay queued until the email server accepts them.")
+    return confirmation
+
+
 # --- Local inbox ---
 
 

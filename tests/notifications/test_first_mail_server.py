@@ -51,6 +51,8 @@ def test_saving_a_server_sends_open_invitations_and_requests_once(app, office):
         assert submit(client, "/settings/email", **server).status_code == 303
     assert office.column(QUEUED) == ["jane@acme.example", "kim@ha.example", "yamada@aozora.example"]
     assert len(office.column("SELECT id FROM message")) == before + 3
+    submit(client, f"/invitations/{invitation.id}/resend", on="/settings/email")
+    assert "queued until the email server accepts them" in client.get(f"/invitations/{invitation.id}").text
 
 
 @pytest.mark.parametrize(("is_rehearsal", "days", "count"), [(False, 0, 3), (False, 15, 0), (True, 0, 0)])

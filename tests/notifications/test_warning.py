@@ -8,6 +8,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.errors import Forbidden
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
 from portal.notifications import delivery, views
 from portal.notifications.failures import warning
@@ -35,7 +36,7 @@ def read_staff_pages(site):
 
 
 @pytest.mark.integration
-def test_paused_queue_warning_and_retry_are_shown_only_to_staff(site, vote):
+def test_paused_queue_warning_and_retry_are_shown_only_to_staff(site, vote, monkeypatch):
     assert not any("Retry now" in page or "could not be sent" in page for page in read_staff_pages(site))
     use_backend(Backend(OSError("the relay is <down>")))
     delivery.deliver_due(datetime.now(UTC))
@@ -49,6 +50,9 @@ def test_paused_queue_warning_and_retry_are_shown_only_to_staff(site, vote):
         page = client.get(f"/rounds/{vote.round.id}", follow_redirects=True)
         assert (page.status_code, views.get_mail_warning()) == (200, None)
         assert "paused" not in page.text
+        settings = replace(views.current_settings(), mail="smtp://127.0.0.1:25")
+        monkeypatch.setattr(views, "current_settings", lambda: settings)
+        assert "stay queued" in views.describe_sending(msg("Letter sent for signature.")).render("en")
 
     later = datetime.now(UTC) + timedelta(minutes=10)
     execute(sa.update(Message).where(Message.paused_since.is_not(None)).values(next_at=later))

@@ -131,7 +131,7 @@ def test_reminder_route_reminds_selected_members(voting):
     assert "Reminder sent to 1 company." in voting.text()
     submit(voting.client, path, on="/account", **fields)
     assert (
-        "Reminders sent to 0 companies. 1 company was skipped because it was reminded in the last 24 hours."
+        "No reminders were sent. 1 company was skipped because it was reminded in the last 24 hours."
         in voting.text()
     )
     submit(voting.client, path, on="/account")

@@ -19,12 +19,12 @@ from portal.correspondence import signatory_email
 from portal.correspondence.views.base import bp
 from portal.notifications import mailer
 from portal.notifications.content.rendering import render_email
+from portal.notifications.views import describe_sending
 from portal.signoffs.views.signer_questions import load_signer_questions
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
 from portal.web.jinja.filters import get_localized_language_name
-from portal.web.mail_notices import describe_sending
 from portal.web.responses import flash_and_redirect
 
 

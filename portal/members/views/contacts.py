@@ -26,9 +26,9 @@ from portal.members.invitations.joining import (
 )
 from portal.members.invitations.revocation import can_join_without_account
 from portal.members.views.base import bp
+from portal.notifications.views import describe_sending
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.mail_notices import describe_sending
 from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_message, flash_problem
 

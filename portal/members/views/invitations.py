@@ -30,10 +30,10 @@ from portal.members.invitations.reminders import (
     set_reminders,
 )
 from portal.members.views.base import bp, get_seats_endpoint, redirect_to_seats
+from portal.notifications.views import describe_sending
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_errors import collect_form_errors
-from portal.web.mail_notices import describe_sending
 from portal.web.responses import flash_and_redirect
 
 

@@ -39,9 +39,9 @@ from portal.members.seats.service import (
 )
 from portal.members.setup.officers import get_self_appointment_error
 from portal.members.views.base import bp, get_default_mail_language, redirect_to_seats, switch_seat
+from portal.notifications.views import describe_sending
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.mail_notices import describe_sending
 from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_problem
 

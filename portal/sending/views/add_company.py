@@ -20,6 +20,7 @@ from portal.members.forms.replacement import ReplacementForm
 from portal.members.people.replacement import find_signer_seat
 from portal.members.people.signers import find_company_signer, is_company_signer
 from portal.members.registry.service import find_members_by_name
+from portal.notifications.views import describe_sending
 from portal.sending import service
 from portal.sending.drafts import suggest_signers
 from portal.sending.matching import Match
@@ -36,7 +37,6 @@ from portal.signoffs.views.signers import describe_offered_cases
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_errors import to_form_errors
-from portal.web.mail_notices import describe_sending
 from portal.web.responses import flash_and_redirect
 
 

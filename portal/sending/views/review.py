@@ -36,6 +36,7 @@ from portal.members.registry.ordering import list_member_ids
 from portal.members.views.association import get_default_time_zone
 from portal.members.views.contacts import decide_name
 from portal.notifications.mailer import refresh_mailer
+from portal.notifications.views import describe_sending
 from portal.sending import service
 from portal.sending.choices import LetterChoices, RequestOptions
 from portal.sending.drafts import list_signers
@@ -92,7 +93,6 @@ from portal.web.context import current_actor, current_language
 from portal.web.form_errors import to_form_errors
 from portal.web.hooks import get_hooks
 from portal.web.installation import current_installation
-from portal.web.mail_notices import describe_sending
 from portal.web.page_pictures import send_page_picture
 from portal.web.responses import flash_and_redirect, make_download_response
 

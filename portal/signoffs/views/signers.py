@@ -25,6 +25,7 @@ from portal.members.member_merge import get_company_id
 from portal.members.people.colleagues import CompanyPerson, get_person_entry_id, list_colleagues
 from portal.members.people.replacement import find_signer_seat
 from portal.members.people.signers import find_company_signer
+from portal.notifications.views import describe_sending
 from portal.signoffs.forms.future_letters import FutureLettersForm
 from portal.signoffs.requests import holders, overview, succession
 from portal.signoffs.requests.stage import Stage, require_still_asked
@@ -32,7 +33,6 @@ from portal.signoffs.rounds import reminders
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.mail_notices import describe_sending
 from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_message, flash_problem
 

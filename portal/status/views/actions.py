@@ -12,6 +12,7 @@ from portal import db
 from portal.core.errors import Conflict, NotFound, PortalError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
+from portal.notifications.views import describe_sending
 from portal.signoffs import service
 from portal.signoffs.answers.reservations import answer_reservation
 from portal.signoffs.corrections import edits
@@ -28,7 +29,6 @@ from portal.status.views.page import render_round_page
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_errors import to_form_errors
-from portal.web.mail_notices import describe_sending
 from portal.web.responses import flash_and_redirect, flash_problem
 
 
@@ -137,9 +137,8 @@ def remind(round_id: str) -> ResponseReturnValue:
 def _summarize_reminders(result: reminders.ReminderResult) -> LazyMessage:
     """Summarize how many companies were reminded and why others were skipped."""
     recent, at_limit, no_recipient = result.recent, result.spent, result.alone
-    summary = describe_sending(
-        msg_plural("Reminder sent to %(n)s company.", "Reminders sent to %(n)s companies.", result.sent)
-    )
+    sent = msg_plural("Reminder sent to %(n)s company.", "Reminders sent to %(n)s companies.", result.sent)
+    summary = describe_sending(sent) if result.sent else msg("No reminders were sent.")
     details = (
         (
             recent,

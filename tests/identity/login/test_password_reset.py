@@ -87,12 +87,15 @@ def test_emailed_reset_link_sets_new_password(app, browser):
     (mail,) = list_identity_mails()
     assert (mail.to, mail.template) == (EMAIL, "reset")
     assert f"http://localhost:8000{mail.link}" in mail.text
-    assert EMAIL in browser.get(mail.link)
+    page = browser.get(mail.link)
+    assert EMAIL in page
+    assert "API tokens" in page
     assert browser.post(mail.link, new=NEW_PASSWORD) == "/sign-in?method=password"
     assert not can_sign_in(app, PASSWORD)
     assert can_sign_in(app, NEW_PASSWORD)
     assert [email.template for email in list_identity_mails()] == ["reset", "password_changed"]
     assert "using an emailed link" in list_identity_mails()[-1].text
+    assert "API tokens" in list_identity_mails()[-1].text
 
 
 @pytest.mark.variation

@@ -290,10 +290,12 @@ def test_staff_resend_and_revoke_invitation_on_member_page(staff, anonymous, tmp
     (old_token,) = read_invitation_tokens(tmp_path / "outbox")
     staff.post(f"/invitations/{invitation.id}/resend", page=f"/members/{member.id}")
     (new_token,) = set(read_invitation_tokens(tmp_path / "outbox")) - {old_token}
-    anonymous.get(f"/invitation/{old_token}", 404)
+    assert "This link no longer works" in anonymous.get(f"/invitation/{old_token}", 404)
     anonymous.get(f"/invitation/{new_token}")
     staff.post(f"/invitations/{invitation.id}/revoke", page=f"/members/{member.id}")
-    assert "was revoked" in anonymous.get(f"/invitation/{new_token}")
+    page = anonymous.get(f"/invitation/{new_token}")
+    assert "was revoked" in page
+    assert "invites you" not in page
     staff.post(f"/invitations/{invitation.id}/resend", page=f"/members/{member.id}", next="/members")
     assert "already been answered or revoked" in staff.get("/members")
 
