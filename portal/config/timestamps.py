@@ -10,6 +10,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from portal.config.variables import InvalidSettingError, is_http_url, read_path, read_secret
+from portal.core.tls import create_client_context
 
 Origin = tuple[str, str, int]
 """The scheme, host and port of a URL."""
@@ -30,7 +31,7 @@ class TsaAccount:
 
     def create_tls_context(self) -> ssl.SSLContext:
         """Return a context with the client certificate, if any. Raise `OSError` if it is unusable."""
-        context = ssl.create_default_context()
+        context = create_client_context()
         if self.certificate:
             # Always pass a password, or OpenSSL prompts for one on the terminal.
             context.load_cert_chain(self.certificate, password=self.passphrase)

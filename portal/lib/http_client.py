@@ -29,6 +29,7 @@ from urllib.parse import SplitResult, urlsplit
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
+from portal.core.tls import create_client_context
 
 LOOPBACK_HOSTS: Final = frozenset({"127.0.0.1", "localhost", "::1"})
 
@@ -247,7 +248,7 @@ def _connect(
         return connection
     try:
         sock.settimeout(_time_remaining(deadline))
-        tls = (tls_context or ssl.create_default_context()).wrap_socket(sock, server_hostname=host)
+        tls = (tls_context or create_client_context()).wrap_socket(sock, server_hostname=host)
     except OSError:
         sock.close()
         raise

@@ -14,6 +14,7 @@ from typing import Final
 from portal.config.mail import split_imap_server
 from portal.config.settings import Settings
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.tls import create_client_context
 from portal.lib.http_client import AddressNotAllowedError, EgressPolicy, open_socket
 from portal.notifications.dsn import MAX_MESSAGE_BYTES, redact_server_text
 from portal.notifications.mailer import CONNECT_SECONDS, REPLY_SECONDS, MailFailure, MailServerError
@@ -37,7 +38,7 @@ class _Connection(imaplib.IMAP4):
         else:
             raw_socket = open_socket(self.host, self.port, reach=self._policy, seconds=CONNECT_SECONDS)
         raw_socket.settimeout(timeout)
-        return ssl.create_default_context().wrap_socket(raw_socket, server_hostname=self.host)
+        return create_client_context().wrap_socket(raw_socket, server_hostname=self.host)
 
     def read(self, size: int) -> bytes:
         if size > MAX_MESSAGE_BYTES:

@@ -19,6 +19,7 @@ from urllib.parse import unquote, urlsplit
 
 from portal.config.mail import DEFAULT_SENDER, split_sender
 from portal.config.settings import LOOPBACK, Settings
+from portal.core.tls import create_client_context
 from portal.lib.http_client import PUBLIC_ONLY, AddressNotAllowedError, EgressPolicy
 from portal.notifications.headers import to_ascii_domain
 from portal.notifications.mailer import REPLY_SECONDS, MailFailure, MailServerError
@@ -100,7 +101,7 @@ class SmtpMailer:
     @cached_property
     def _trust(self) -> ssl.SSLContext:
         """The TLS context, cached because loading the system's certificates is slower than sending."""
-        return ssl.create_default_context()
+        return create_client_context()
 
     def check(self, seconds: float) -> None:
         """Connect and sign in within *seconds*, even if the server drips bytes. Raises `MailServerError`."""
