@@ -252,6 +252,18 @@ def test_lines_that_start_with_a_dot_arrive_unchanged(relay):
     assert relay.messages == [("b@mizuki.example", content)]
 
 
+def test_email_over_the_advertised_size_fails_permanently_without_being_sent(relay):
+    content = b"From: a@alliance.example\r\nTo: b@mizuki.example\r\n\r\nHello\r\n"
+    message = email.message_from_bytes(content, policy=email.policy.SMTP)
+    for limit in ("", 0, len(content)):
+        relay.replies["EHLO"] = f"250-relay\r\n250 SIZE {limit}"
+        transport.SmtpMailer(relay.url).send("x", message)
+    relay.replies["EHLO"] = f"250-relay\r\n250 SIZE {len(content) - 1}"
+    with pytest.raises(mailer.PermanentMailError, match="too large"):
+        transport.SmtpMailer(relay.url).send("x", message)
+    assert len(relay.messages) == 3
+
+
 def test_failed_connection_suggests_the_next_step(configure, relay, tmp_path):
     assert "Try STARTTLS" in str(check_mail_server(configure(relay.url.replace("smtp:", "smtps:"))))
     settings = configure(relay.url, PASSWORD="hunter2")

@@ -21,6 +21,7 @@ from portal.notifications.mailer import (
     TemporaryMailError,
     UnknownOutcomeError,
 )
+from portal.notifications.outbox import TOO_LARGE
 from portal.notifications.smtp.replies import classify_reply, format_reply
 
 
@@ -68,6 +69,9 @@ class SmtpConnection(smtplib.SMTP):
                 raise MailServerError("the sender's address requires SMTPUTF8", MailFailure.sender)
             raise PermanentMailError("the mail server cannot take this address (no SMTPUTF8)")
         content = message.as_bytes(policy=message.policy.clone(linesep="\r\n"))
+        limit = self.esmtp_features.get("size", "")
+        if limit.isdecimal() and 0 < int(limit) < len(content):  # Zero means no limit (RFC 1870).
+            raise PermanentMailError(TOO_LARGE)
         text: bytes | str
         code, text = self.mail(sender, ["SMTPUTF8", "BODY=8BITMIME"] if needs_utf8 else [])
         if code != 250:
