@@ -8,13 +8,17 @@ import shutil
 import zipfile
 import zlib
 from collections.abc import Iterator, Sequence
-from compression import zstd
 from io import BufferedIOBase
 from pathlib import Path
 from typing import IO, Final
 
 from portal.core.i18n.messages import msg
 from portal.table_imports.spreadsheets.table import ReadError
+
+try:
+    from compression import zstd
+except ImportError:  # Python can be built without it.
+    zstd = None  # type: ignore[assignment]
 
 _MAX_FILES: Final = 10_000
 _MAX_BYTES: Final = 64 << 30
@@ -35,7 +39,7 @@ _DAMAGE: Final = (
     zipfile.BadZipFile,
     zlib.error,
     lzma.LZMAError,
-    zstd.ZstdError,
+    zstd.ZstdError if zstd else OSError,
 )
 
 
@@ -123,4 +127,8 @@ def _decompress(file: IO[bytes]) -> BufferedIOBase | None:
     file.seek(3 if signature in {b"\xef\xbb\xbf{", b"\xef\xbb\xbf["} else 0)
     if signature.startswith(b"\x1f\x8b"):
         return gzip.GzipFile(fileobj=file, mode="rb")
-    return zstd.ZstdFile(file) if signature in {b"\x28\xb5\x2f\xfd", b"\x50\x2a\x4d\x18"} else None
+    if signature not in {b"\x28\xb5\x2f\xfd", b"\x50\x2a\x4d\x18"}:
+        return None
+    if not zstd:
+        raise ReadError(msg("This server’s Python lacks Zstandard. Expand the file first, or use gzip."))
+    return zstd.ZstdFile(file)

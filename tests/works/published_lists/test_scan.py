@@ -3,6 +3,8 @@
 import gzip
 import io
 import json
+import runpy
+import sys
 import zipfile
 
 import duckdb
@@ -151,6 +153,18 @@ def test_unusable_list_is_rejected(check, monkeypatch, contents, message):
     monkeypatch.setattr(scan, "_MAX_UNUSABLE_ROWS", 5)
     with pytest.raises(ReadError, match=message):
         check(*contents)
+
+
+def test_python_without_zstandard_rejects_only_that_format(monkeypatch, tmp_path):
+    (tmp_path / "plain").write_bytes(CSV)
+    (tmp_path / "packed").write_bytes(files.zstd.compress(CSV))
+    monkeypatch.delattr("compression.zstd")
+    monkeypatch.setitem(sys.modules, "compression.zstd", None)
+    expand = runpy.run_path(files.__file__)["ExpandedFiles"]
+    tables = iter(expand([tmp_path / "plain", tmp_path / "packed"], tmp_path))
+    assert next(tables).read_bytes() == CSV
+    with pytest.raises(ReadError, match="lacks Zstandard"):
+        next(tables)
 
 
 def test_database_cannot_read_other_files_or_change_its_limits(tmp_path):
