@@ -2,7 +2,7 @@
 SHELL := /bin/sh
 VENV := .venv
 BIN := $(VENV)/bin
-PYTHON ?= python3
+PYTHON ?= $(shell python3.15 --version >/dev/null 2>&1 && echo python3.15 || echo python3)
 RENSHO := $(BIN)/rensho
 EDITABLE := --no-deps --no-build-isolation --editable .
 
@@ -11,8 +11,7 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' Makefile
 
 $(BIN)/python:
-	@command -v $(PYTHON) >/dev/null 2>&1 || { echo "$(PYTHON) was not found; Python 3.15 or newer is needed: see https://www.python.org/downloads/"; exit 1; }
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 15))' || { echo "Python 3.15 or newer is needed; $(PYTHON) is older. Try: make PYTHON=python3.15"; exit 1; }
+	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 15))' 2>/dev/null || { echo "Rensho needs Python 3.15 or newer: install it (see docs/deployment.md#installing) and try again, or run: make $(MAKECMDGOALS) PYTHON=/path/to/python3.15"; exit 1; }
 	@{ command -v uv >/dev/null 2>&1 && uv venv -q --no-python-downloads --python $(PYTHON) $(VENV); } || $(PYTHON) -m venv --clear $(VENV) || { rm -rf $(VENV); echo "Python's venv module is missing; on Debian and Ubuntu: apt install python3-venv"; exit 1; }
 
 # $(1): a hash-pinned requirements file. An environment created by uv has no pip.

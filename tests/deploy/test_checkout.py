@@ -4,6 +4,7 @@ import gettext
 import os
 import runpy
 import sys
+import warnings
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -36,6 +37,18 @@ def test_wsgi_script_runs_up_and_default_url_follows_port(tmp_path, monkeypatch,
     monkeypatch.setattr(up, "callback", lambda **_: sys.exit(from_environment(os.environ).base_url))
     with pytest.raises(SystemExit, match=url):
         runpy.run_path(str(ROOT / "wsgi.py"), run_name="__main__")
+
+
+def test_older_python_is_told_which_version_to_install(monkeypatch):
+    with monkeypatch.context() as patch, pytest.raises(SystemExit, match=r"needs Python 3\.15"):  # noqa: PT012
+        patch.setattr(sys, "version_info", (3, 14, 0))
+        runpy.run_path(str(ROOT / "portal/__init__.py"))
+
+
+@pytest.mark.parametrize("module", ["portal.app", "tools.asvs", "0128_example_py", "jinja2.runtime"])
+def test_deprecated_call_from_our_code_fails_a_test(module):
+    with pytest.raises(DeprecationWarning):
+        warnings.warn_explicit("Deprecated", DeprecationWarning, "example.py", 1, module)
 
 
 def test_missing_or_outdated_catalogue_is_compiled(tmp_path):
