@@ -184,8 +184,8 @@ def grant_invited_seat(session: Session, act: Actor, row: Invitation) -> SeatVie
         verified=row.by_staff,
         verified_by=row.invited_by,
         verified_name=row.name or None,
-        # After a referral, or a handover that states no basis, the authority must be claimed separately.
-        claim=bool(row.authority) or (row.by_staff and row.instead_of is None),
+        # After a referral, or a signer's handover that states no basis, the authority must be claimed.
+        claim=bool(row.authority) or (row.by_staff and (row.instead_of is None or row.member_id is None)),
         is_replaced=row.is_replaced,
     )
     if row.instead_of is not None and row.instead_of != seat.id:

@@ -1,8 +1,8 @@
 """Hand a seat over: invite a colleague with the same roles, and end the seat when they accept.
 
 Nothing changes until then. Existing signatures keep the signer's name. Open work belongs to the company and
-passes to the next holder. Signing authority is not transferable: staff declare the colleague's, or it must
-be claimed and verified.
+passes to the next holder. An officer's successor is vouched for, like any invited officer. Staff declare the
+authority of a signer's successor, or it must be claimed and verified.
 """
 
 from __future__ import annotations

@@ -119,7 +119,7 @@ def create_invitation(
     """Create and email an invitation, either new or as a follow-up. Private to this package.
 
     The caller must have required a step-up for exactly this grant (decision 14). *instead_of* is a seat
-    being handed over, which ends on acceptance; without *authority*, the successor's must be claimed.
+    being handed over, which ends on acceptance; without *authority*, a new signer's must be claimed.
     Unless *by_staff* is set, the authority is not vouched for and a signatory role awaits verification.
 
     An invitation *for_contact* needs no roles at Standard assurance, and then no step-up. A follow-up to one
@@ -138,7 +138,9 @@ def create_invitation(
         if follows is not None and for_contact:
             _change_contact(session, act, member_id, email, name, is_colleague=bool(follows.named_email))
     if roles:
-        check_not_already_invited(session, act, email, member_id, () if instead_of else roles, name)
+        check_not_already_invited(
+            session, act, email, member_id, () if instead_of and member_id else roles, name
+        )
     row, token = insert_invitation(
         session,
         act,

@@ -37,6 +37,7 @@ from portal.members.dto import ClaimView, EvidenceView, SeatView
 from portal.members.models import Authority, AuthorityFile, AuthorityState, Seat
 from portal.members.seats import authority_emails, authority_store
 from portal.members.seats.service import (
+    list_active_seats,
     load_seat,
     lock_managed_seat,
     require_administrator,
@@ -103,6 +104,12 @@ def claim_authority(
     _store_evidence(session, act, claim, uploads, files)
     authority_emails.notify_verifiers(session, act, claim_id=claim.id, seat=view)
     return claim_view(session, claim)
+
+
+def has_verifier(session: Session, act: Actor, *, seat: SeatView) -> bool:
+    """Return True if anyone could verify a claim that the actor makes for *seat*."""
+    verifiers = list_active_seats(session, None, *authority_emails.VERIFIERS)
+    return any(one.person_id not in {act.person_id, seat.person_id} for one in verifiers)
 
 
 def request_name_verification(session: Session, act: Actor, *, seat_id: str) -> None:

@@ -144,7 +144,8 @@ def _get_allowed_actions(act: Actor, claim: ClaimView) -> dict[str, bool]:
         "claim": is_other_person
         and can_manage_seat
         and claim.seat.ended_at is None
-        and act.may(Permission.authority_claim),
+        and act.may(Permission.authority_claim)
+        and db.read(seats_authority.has_verifier, act, seat=claim.seat),
     }
 
 

@@ -25,7 +25,7 @@ from portal.members.invitations import handover
 from portal.members.invitations.handover import HANDOVER_BINDING, get_pending_successor
 from portal.members.invitations.service import invite_person, resend_invitation, revoke_invitation
 from portal.members.registry.service import get_member
-from portal.members.seats.authority import list_seat_claims
+from portal.members.seats.authority import has_verifier, list_seat_claims
 from portal.members.seats.safeguards import is_last_manager
 from portal.members.seats.service import (
     CHANGE_ROLES_BINDING,
@@ -171,6 +171,7 @@ def seat(seat_id: str) -> ResponseReturnValue:
         may_appoint_self=view.person_id == act.person_id
         and Role.officer in view.granted
         and not db.read(get_self_appointment_error, act),
+        has_verifier=db.read(has_verifier, act, seat=view),
         seat=view,
         problems=submitted.problems,
         claims=db.read(list_seat_claims, act, seat_id=seat_id),

@@ -1,4 +1,4 @@
-"""Handing a seat over to a colleague: the old seat ends, and signing authority is not transferred."""
+"""Handing a seat over to a colleague: the old seat ends, and a signer's authority is not transferred."""
 
 from dataclasses import replace
 

@@ -1,5 +1,7 @@
 """A staff user becomes an officer by the same invitation as a newcomer."""
 
+from dataclasses import replace
+
 import pytest
 
 from portal import db
@@ -8,10 +10,12 @@ from portal.core.errors import Conflict, Forbidden, ValidationError
 from portal.core.permissions import Role
 from portal.members.invitations.answers import accept_invitation
 from portal.members.registry.service import set_association
-from portal.members.seats.service import end_seat, load_seat
+from portal.members.seats.service import end_seat, list_active_seats, load_seat
 from tests.conftest import make_actor
 from tests.members.conftest import ASSOCIATION, AT, PASSWORD, give_seat, make_person, read_invitation_tokens
+from tests.support.members.handover import hand_over
 from tests.support.scenarios.invitations import invite, staff
+from tests.support.sessions import client_for
 
 
 def set_assurance(level):
@@ -67,3 +71,26 @@ def test_removed_user_cannot_return_by_an_open_invitation(seat, inbox):
     db.run(end_seat, staff(), seat_id=seat.id)
     with pytest.raises(Conflict, match="revoked"):
         accept(seat, inbox)
+
+
+@pytest.mark.parametrize("is_staff_user", [False, True])
+def test_officers_successor_can_countersign(seat, inbox, is_staff_user):
+    chair = give_seat(make_person("chair@alliance.example", "Ann Reed"), None, Role.officer)
+    read_invitation_tokens(inbox)
+    hand_over(staff(), chair, seat.email if is_staff_user else "next@alliance.example", "Ken Mori")
+    (token,) = read_invitation_tokens(inbox)
+    act = replace(make_actor(at=AT), person_id=seat.person_id if is_staff_user else None)
+    accepted = db.run(accept_invitation, act, token=token, password=PASSWORD)
+    assert [one.id for one in db.fetch(list_active_seats, None, Role.officer)] == [accepted.seat_id]
+
+
+def test_verification_is_offered_only_if_a_third_person_can_give_it(app):
+    set_assurance("standard")
+    admin = give_seat(make_person("admin@alliance.example", "Ada Lin"), None, Role.administrator)
+    holder = give_seat(make_person("ken@alliance.example", "Ken Mori"), None, Role.case_manager)
+    client, path = client_for(app, admin.person_id), f"/seats/{holder.id}"
+    page = client.get(path).text
+    assert f"{path}/authority" not in page
+    assert "no other staff user who could verify" in page
+    give_seat(make_person("bo@alliance.example", "Bo Lund"), None, Role.case_manager)
+    assert f"{path}/authority" in client.get(path).text
