@@ -31,6 +31,7 @@ from portal.members.aliases import select_any_alias
 from portal.members.dto import InvitationView
 from portal.members.invitations.officers import list_invited_officers
 from portal.members.invitations.referrals import list_invitations_needing_action, select_any_unsettled
+from portal.members.people.colleagues import get_person_entry_id
 from portal.members.registry.service import load_member
 from portal.members.seats.authority import select_pending_claim_count
 from portal.members.seats.service import list_active_seats
@@ -39,6 +40,8 @@ from portal.signoffs.answers.company_names import list_unconfirmed_names
 from portal.signoffs.answers.signer_names import describe_unconfirmed_signers
 from portal.signoffs.dto import RoundView
 from portal.signoffs.offline.queries import list_offline_answers, select_any_answer
+from portal.signoffs.quorum.rules import LocalizedName
+from portal.signoffs.requests.corrected_names import list_corrected_signers, select_any_correction
 from portal.signoffs.sign_on.models import select_pending_count
 from portal.signoffs.sign_on.name_checks import list_corrections
 from portal.signoffs.sign_on.names import select_proposal_times
@@ -264,6 +267,7 @@ def _query_pending(campaign_id: str, letter_id: str, round_id: str) -> sa.Execut
         select_proposal_times(letter_id).exists().label("has_name_proposals"),
         select_any_pending_offer(campaign_id).label("has_offers"),
         select_any_answer(round_id).label("has_offline_answers"),
+        select_any_correction(round_id).label("has_corrected_signers"),
         select_any_alias().label("has_renamed_members"),
         sa.or_(select_any_issue(campaign_id), select_any_inquiry(campaign_id)).label("has_correspondence"),
     )
@@ -307,6 +311,11 @@ def _list_other_todos(
         yield from _list_reservation_todos(session, act, status.round.id)
         if pending.has_offline_answers:
             yield from _list_offline_answer_todos(session, act, status.round)
+        yield from (
+            _list_corrected_signer_todos(session, status.round.letter_id)
+            if pending.has_corrected_signers
+            else ()
+        )
         # Once the letter is approved, the officer's summary reports these names.
         if pending.has_renamed_members and status.stage is LetterStage.signing:
             yield from _list_name_todos(session, status.round)
@@ -358,6 +367,28 @@ def _list_correction_todos(session: Session, act: Actor, status: CampaignStatus)
                 msg("View status"),
                 Permission.round_change,
             )
+
+
+def _list_corrected_signer_todos(session: Session, letter_id: str) -> Iterable[TodoItem]:
+    """Offer each name that a signer corrected for the company's details."""
+    for row, name in list_corrected_signers(session, letter_id):
+        yield TodoItem(
+            msg(
+                "%(old)s of %(company)s corrected their name to “%(new)s”.",
+                old=row.name,
+                company=LocalizedName("—", names=row.names),
+                new=name,
+            ),
+            "people.correct_person",
+            {
+                "member_id": row.member_id,
+                "person": get_person_entry_id(row.member_id, row.email),
+                "letter": letter_id,
+            },
+            msg("Correct details"),
+            Permission.member_edit,
+            optional=True,
+        )
 
 
 def _list_name_todos(session: Session, round_: RoundView) -> Iterable[TodoItem]:

@@ -42,7 +42,7 @@ class SheetCompany:
     lines: list[int] = field(default_factory=list)
     codes: set[str] = field(default_factory=set)
     _contact: Mapping[str, str] = field(default_factory=dict)
-    _contact_rank: tuple[bool, bool, Mark] | None = None
+    _contact_rank: tuple[bool, bool, bool, Mark] | None = None
     differences: dict[str, tuple[str, str]] = field(default_factory=dict)
     contact_statuses: list[str] = field(default_factory=list)
     offered: list[CompanyPerson] = field(default_factory=list)
@@ -77,7 +77,8 @@ class SheetCompany:
         self._row_people.append(person)
         if mark is Mark.none and "accounts payable" in f"{person.name} {person.title}".casefold():
             mark = Mark.billing
-        rank = not person.email, not (looks_current(status) and looks_current(contact_status)), mark
+        is_current = looks_current(status) and looks_current(contact_status)
+        rank = not person.email, not is_current, not (person.email or person.name), mark
         is_contact = self._contact_rank is None or rank < self._contact_rank
         if is_contact:
             self._contact_rank, self.contact_line, self._contact = rank, line, values

@@ -183,6 +183,9 @@ def review_people(
     if not roster.has_other_signer:
         return replace(review, contact=review.signer)
     contact = roster.choose_contact(entries)
+    unaddressed = member.contact_name if member and not member.contact_email else ""
+    if contact and unaddressed not in {"", contact.name} and address_key(contact.email) in stored:
+        contact = None  # Someone who is already listed does not displace a contact without an address.
     return replace(review, contact=contact, has_other_signer=True, changes_contact=contact != roster.contact)
 
 

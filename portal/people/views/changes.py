@@ -36,6 +36,7 @@ from portal.people.listing import PersonEntry, list_people
 from portal.people.views.base import bp
 from portal.signoffs.answers.signer_names import find_signer_to_confirm
 from portal.signoffs.requests import succession
+from portal.signoffs.requests.corrected_names import list_corrected_signers
 from portal.signoffs.requests.holders import list_asked_stages, list_companies_of, list_unissued_signatures
 from portal.signoffs.requests.links import has_two_person_rule
 from portal.signoffs.requests.stage import Stage, build_round_stage
@@ -146,7 +147,10 @@ def add_person(member_id: str) -> ResponseReturnValue:
 
 @route(bp, "/members/<member_id>/people/correct", Permission.member_edit, methods=["GET", "POST"])
 def correct_person(member_id: str) -> ResponseReturnValue:
-    """Correct the person in the query string, or else the contact."""
+    """Correct the person in the query string, or else the contact.
+
+    With ``letter``, the form starts with the name that they corrected in its case.
+    """
     people = db.read(list_people, current_actor(), member_id=member_id)
     if "person" in request.args:
         entry = _find_entry(member_id, people)
@@ -155,6 +159,10 @@ def correct_person(member_id: str) -> ResponseReturnValue:
     else:
         return redirect(url_for("people.choose_signer", member_id=member_id), 303)
     form, others = _PersonForm(data=asdict(entry.person)).bind_to(entry.id), _get_others(people, entry)
+    if not form.is_submitted() and (letter_id := request.args.get("letter")):
+        for row, name in db.fetch(list_corrected_signers, letter_id):
+            if get_person_entry_id(row.member_id, row.email) == entry.id:
+                form.name.data = name
     form.successor.choices = [(_TYPED, _l("This person, at the new address")), *_list_choices(others)]
     form.offer_cases([held.stage for held in entry.cases])
     form.offer_account(member_id, entry)

@@ -277,7 +277,10 @@ def _insert_withdrawal(
     authority: Mapping[str, Any] | None,
 ) -> ReceiptView:
     """Withdraw one entry's *current* answer, and notify staff if it was a signature."""
-    is_numbered = view.frozen_at is not None
+    is_numbered, requested_name = view.frozen_at is not None, ""
+    is_own = current.act["evidence"]["person"]["id"] == act.person_id
+    if is_own and current.act.get("requested_name") == act.person_name:
+        requested_name, act = act.person_name, replace(act, person_name=current.answered_by)
     withdrawal = NewSignoff(
         round=view,
         line=line,
@@ -287,6 +290,7 @@ def _insert_withdrawal(
         reason=reason,
         authority=authority,
         evidence={"after_number": is_numbered},
+        requested_name=requested_name,
     )
     receipt = record_signoff(session, act, withdrawal)
     if is_numbered or current.approves:

@@ -37,6 +37,7 @@ from portal.identity.sessions import SessionGrant, SessionView, load_session, ro
 from portal.members.invitations.joining import join_by_code
 from portal.notifications import mailer
 from portal.signoffs.requests import case, links
+from portal.signoffs.requests.corrected_names import map_reader_names
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.sign_on.models import SignOnRequest
@@ -70,7 +71,7 @@ def send_request_code(session: Session, act: Actor, *, request_id: str | None) -
     rate_limits.count_attempt(session, act, limits=limits)
     log.append(session, act, "signoffs:code:sent", row.id, {})
     context = {
-        "reader": row.name,
+        "reader": map_reader_names(session, [row.id])[row.id],
         "member": links.get_stage_names(session, stage, row.member_id),
         "subject": dict(stage.subject),
     }

@@ -38,6 +38,7 @@ from portal.signoffs import emails, tally
 from portal.signoffs.models import RollEntry
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.requests import case, tokens
+from portal.signoffs.requests.corrected_names import map_reader_names
 from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.requests.models import (
     CASE_ID,
@@ -313,7 +314,7 @@ def open_link(session: Session, act: Actor, *, token: str, letter_id: str | None
 def _name_signers(session: Session, stage: Stage, rows: Sequence[SignatureRequest]) -> dict[str, str]:
     """Return the name of the signer of each member whose colleague is copied by one of *rows*."""
     member_ids = {row.member_id for row in rows if row.is_copy}
-    people = list_letter_signers(session, stage.letter_id, member_ids) if member_ids else {}
+    people = list_letter_signers(session, stage.letter_id, member_ids, as_asked=True) if member_ids else {}
     return {member_id: person.person_name or mask_email(person.email) for member_id, person in people.items()}
 
 
@@ -396,6 +397,7 @@ def queue_request_emails(
         return
     member_names = registry.member_names(session, [row.member_id for row in rows])
     sender_names = get_sender_names(session, rows)
+    reader_names = map_reader_names(session, (row.id for row in rows))
     signer_names = _name_signers(session, stage, rows)
     reminded = stage.round if purpose is Purpose.remind else None
     outdated = tally.list_outdated_approvals(session, reminded, act.at) if reminded else ()
@@ -424,7 +426,7 @@ def queue_request_emails(
             "has_unsigned_list": row.member_id in unsigned,
             "is_issuer": stage.round is not None and row.member_id in list_issuer_ids(stage.round.frame),
         }
-        reader = RequestedSigner.from_request(row, member_names[row.member_id])
+        reader = RequestedSigner.from_request(row, member_names[row.member_id], reader_names[row.id])
         messages.append(CompanyEmail(get_message_key(link_id), reader, context, secret={"path": path}))
     email_company(session, act, "signoffs/request", messages)
     session.flush()

@@ -24,6 +24,7 @@ from portal.members.seats.service import get_active_seats_by_member
 from portal.notifications import outbox
 from portal.signoffs.models import SUPPORTER_KIND, RollEntry, Signoff
 from portal.signoffs.requests import tokens
+from portal.signoffs.requests.corrected_names import CORRECTION, get_reader_name
 from portal.signoffs.requests.models import (
     IS_CURRENT,
     SignatureRequest,
@@ -41,8 +42,9 @@ class RequestedSigner(LinkRecipient):
     """The recipient of a signature request. ``id`` is that of the request."""
 
     @classmethod
-    def from_request(cls, row: Any, member_names: Mapping[str, str]) -> Self:
-        return cls(row.id, row.email, row.language, row.name, member_names, is_copy=row.is_copy)
+    def from_request(cls, row: Any, member_names: Mapping[str, str], name: str = "") -> Self:
+        name = name or get_reader_name(row)
+        return cls(row.id, row.email, row.language, name, member_names, is_copy=row.is_copy)
 
     @classmethod
     def create_secrets(
@@ -134,9 +136,17 @@ def list_case_recipients(
 
 
 def list_letter_signers(
-    session: Session, letter_id: str, member_ids: Iterable[str], *, for_works: bool = False
+    session: Session,
+    letter_id: str,
+    member_ids: Iterable[str],
+    *,
+    for_works: bool = False,
+    as_asked: bool = False,
 ) -> Mapping[str, RequestedSigner]:
-    """Return each member's requested signer, or its colleague *for_works*. The caller checks permissions."""
+    """Return each member's requested signer, or its colleague *for_works*. The caller checks permissions.
+
+    With *as_asked*, the name is the request's. A correction would reveal that the company has answered.
+    """
     query = _select_current().where(
         SignatureRequest.for_works == for_works,
         ~SignatureRequest.is_copy,
@@ -145,7 +155,7 @@ def list_letter_signers(
     )
     rows = {row.member_id: row for row in reversed(session.execute(query).all())}
     return {
-        member.member_id: RequestedSigner.from_request(row, member.names)
+        member.member_id: RequestedSigner.from_request(row, member.names, row.name if as_asked else "")
         for member in roll_members(session, rows)
         if (row := rows[member.member_id])
     }
@@ -176,7 +186,7 @@ def _select_current() -> sa.Select[Any]:
     person = people_subquery("signer")
     disabled = sa.select(sa.func.lower(person.c.email)).where(person.c.disabled)
     return (
-        sa.select(SignatureRequest.__table__)
+        sa.select(SignatureRequest.__table__, CORRECTION)
         .where(IS_CURRENT, SignatureRequest.email_key.not_in(disabled))
         .order_by(SignatureRequest.id.desc())
     )

@@ -645,6 +645,19 @@ def test_contact_without_an_address_keeps_name_and_title(run, later, expected):
     assert read_contact() == expected
 
 
+def test_row_without_a_person_does_not_hide_a_contact_without_an_address():
+    load(f"{HEAD}\nOtter Films Ltd,,\nOtter Films Ltd,Ida Voss,")
+    assert list_members()["Otter Films Ltd"].contact_name == "Ida Voss"
+
+
+@pytest.mark.parametrize("rows", [f"Bo Li,{BO}", f"Ida Voss,\nOtter Films Ltd,Bo Li,{BO}"])
+def test_contact_without_an_address_outlasts_an_import_of_the_signer(rows):
+    load(f"{HEAD}\nOtter Films Ltd,Ida Voss,")
+    db.run(appoint_signer, STAFF, list_members()["Otter Films Ltd"].id, CompanyPerson(BO, "Bo Li"))
+    load(f"{HEAD}\nOtter Films Ltd,{rows}")
+    assert list_members()["Otter Films Ltd"].contact_name == "Ida Voss"
+
+
 @pytest.mark.variation
 def test_colleague_does_not_get_the_name_of_a_contact_without_an_address():
     load(f"{HEAD},CC\nOtter Films Ltd,Ida Voss,,{BO}")

@@ -2,12 +2,17 @@
 
 from dataclasses import replace
 
+import lxml.html
 import pytest
 
 from portal import db
 from portal.core.errors import StaleDataError
 from portal.members.registry.service import edit_member
 from portal.members.registry.validation import MemberRow
+from portal.signoffs.requests.links import _name_signers
+from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.recipients import list_round_recipients
+from portal.signoffs.requests.stage import build_round_stage
 from portal.signoffs.signed_works.entries import list_entries, require_entries_seen
 from tests.support.scenarios.signer_names import ANSWER, SignerNames
 from tests.support.sending.fixtures import app, office
@@ -24,7 +29,7 @@ def case(app, office):
     return SignerNames(app, office)
 
 
-def test_signer_corrects_their_name_for_the_answer_only_and_only_with_a_code(app, case):
+def test_signer_corrects_their_name_only_with_a_code(app, case):
     signer = Visitor(app)
     before = signer.text
     assert "You are signing as Jane Smith." in before
@@ -61,6 +66,49 @@ def test_receipt_email_addresses_the_signer_under_the_corrected_name(case):
     assert f"Dear {NEW}," in receipt
     assert "You have signed the letter on behalf of your company." in receipt
     assert "Jane Smith" not in receipt
+
+
+def test_withdrawal_and_later_emails_use_the_corrected_name(app, office, case):
+    signer = case.sign(signer_name=NEW)
+    before = len(read_mail(JANE))
+    signer.open(f"/rounds/{case.round.id}/withdraw").press("Withdraw")
+    assert case.list_receipts()[-1]["evidence"]["person"]["name"] == NEW
+    revise(office, lines=case.lines)
+    Visitor(app).start_session()
+    emails = read_mail(JANE)[before:]
+    assert len(emails) >= 3  # The receipt, the new request and the code.
+    assert all(NEW in text and "Jane Smith" not in text for text in emails)
+
+
+@pytest.mark.both_databases
+def test_signer_is_addressed_by_the_name_of_their_last_answer(case):
+    def get_name():
+        (reader,) = db.fetch(list_round_recipients, case.round.id, [case.member_id])[case.member_id]
+        return reader.person_name
+
+    signer = case.sign(signer_name=NEW)
+    assert get_name() == NEW
+    shown_to_colleagues = db.fetch(
+        _name_signers,
+        build_round_stage(case.round),
+        [SignatureRequest(member_id=case.member_id, is_copy=True)],
+    )
+    assert shown_to_colleagues == {case.member_id: "Jane Smith"}
+    signer.open(signer.link).press("Approve and sign", signer_name="")
+    assert get_name() == "Jane Smith"
+
+
+def test_staff_are_offered_the_corrected_name_for_the_contact(app, office, case):
+    staff, status = case.sign(signer_name=NEW), f"/rounds/{case.round.id}"
+    staff.client = client_for(app, office.staff.person_id)
+    assert f"Jane Smith of Acme, Inc. corrected their name to “{NEW}”." in staff.open(status).text
+    (path,) = lxml.html.fromstring(staff.client.get(status).text).xpath(
+        "//a[contains(@href, 'correct?person') and contains(@href, 'letter=')]/@href"
+    )
+    staff.open(path).press("Save")
+    assert case.get_member().contact_name == NEW
+    assert "corrected their name" not in staff.open(status).text
+    assert not case.list_warnings()
 
 
 @pytest.mark.variation

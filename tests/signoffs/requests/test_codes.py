@@ -77,7 +77,7 @@ def test_sending_code_stays_within_sql_statement_budget(vote):
     token = send_request(vote)
     with count_queries() as counts:
         db.run(codes.send_code, anonymous_actor(), token=token)
-    assert counts.statements <= 19
+    assert counts.statements <= 20
 
 
 @pytest.mark.variation
