@@ -8,6 +8,7 @@ from flask import Flask
 from portal import db
 from portal.api.auth import tokens
 from portal.core.digest import digest_bytes
+from portal.members.models import Association
 from portal.web.installation import SETTINGS_KEY
 from tests.application.small_app import client_with_new_seat, submit
 from tests.correspondence.conftest import (
@@ -167,3 +168,11 @@ def test_members_cannot_open_token_and_webhook_pages(
     rejected = client_with_new_seat(app, issued.one).get(path)
     assert (rejected.status_code, rejected.mimetype) == (403, "text/html")
     assert app.test_client().get(path).status_code == 303
+
+
+def test_new_campaign_defaults_to_the_associations_order(api):
+    with db.transaction() as session:
+        session.get(Association, 1).order_rule = "category"
+    body = {"title": {"en": "Lights"}, "addressee": {"names": {"en": "Harbour Board"}}}
+    assert api.post("/api/v1/campaigns", json=body).json["order_rule"] == "category"
+    assert api.post("/api/v1/campaigns", json=body | {"order_rule": "gojuon"}).json["order_rule"] == "gojuon"

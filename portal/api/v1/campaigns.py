@@ -38,7 +38,7 @@ from portal.evidence import service as evidence
 from portal.evidence.enclosures import EnclosedPdf, PdfVersion, prepare_enclosure
 from portal.letters.installation import Installation
 from portal.members.names import OrderRule
-from portal.members.registry.service import load_members, member_names
+from portal.members.registry.service import find_association, load_members, member_names
 
 api = OperationGroup("campaigns", msg("Campaigns"))
 READ, WRITE = Scope.campaigns_read, Scope.campaigns_write
@@ -76,13 +76,18 @@ class CampaignEntry(RequestModel):
     title: LocalizedShortText
     summary: LocalizedLongText = Field(default_factory=dict)
     addressee: AddresseeEntry
-    order_rule: OrderRule = OrderRule.gojuon
+    order_rule: Annotated[
+        OrderRule | None, Field(description="A new campaign defaults to the association's setting.")
+    ] = None
     collects_works: Annotated[bool, Field(description="Whether members submit works lists.")] = True
 
-    def values(self) -> dict[str, Any]:
+    def values(self, default_order: str) -> dict[str, Any]:
         """Return the arguments for the campaign service."""
         values = {name: getattr(self, name) for name in CampaignEntry.model_fields}
-        return values | {"addressee": self.addressee.values(), "order_rule": str(self.order_rule)}
+        return values | {
+            "addressee": self.addressee.values(),
+            "order_rule": str(self.order_rule or default_order),
+        }
 
 
 class _AddresseeChange(AddresseeEntry, UpdateModel):
@@ -247,7 +252,9 @@ def list_campaigns(session: Session, act: Actor, paging: Paging) -> Page[Campaig
 @api.route("POST /campaigns", WRITE, msg("Create a campaign"), creates="/campaigns/{id}")
 def create_campaign(session: Session, act: Actor, body: CampaignEntry) -> Campaign:
     """Create a campaign at its first stage, `outreach`. Members are not notified yet."""
-    return _serialize_campaign(campaigns.create_campaign(session, act, **body.values()))
+    association = find_association(session, act)
+    values = body.values(association.order_rule if association else OrderRule.gojuon)
+    return _serialize_campaign(campaigns.create_campaign(session, act, **values))
 
 
 @api.route("GET /campaigns/{campaign_id}", READ, msg("Get a campaign"))
@@ -272,7 +279,11 @@ def edit_campaign(
         body.addressee.require_given(fields, current.addressee.model_dump(), "addressee.")
     return _serialize_campaign(
         campaigns.update_campaign(
-            session, act, campaign_id=campaign_id, is_addressee_confirmed=True, **entry.values()
+            session,
+            act,
+            campaign_id=campaign_id,
+            is_addressee_confirmed=True,
+            **entry.values(current.order_rule),
         )
     )
 
