@@ -1,7 +1,8 @@
 """Export the secretariat's tables as CSV or XLSX, across all campaigns, with the requester's rights.
 
-Each table is an API list read to its last page, so the export and the API cannot differ. Works lists have
-their own exports (`portal.works.exports`).
+Each table is an API list read to its last page, so both have the same columns. A list that omits former or
+removed records includes them if given ``is_export``. Works lists have their own exports
+(`portal.works.exports`).
 """
 
 from __future__ import annotations
@@ -132,12 +133,15 @@ def _write_all_tables(
 
 def _iter_table_items(act: Actor, table: str, house: Installation) -> Iterator[dict[str, Any]]:
     operation, parent_table = OPERATIONS[f"list_{table}"], EXPORT_TABLES[table].within
-    arguments = {"house": house} if "house" in operation.parameter_types else {}
+    offered = {"house": house, "is_export": True}
+    arguments = {name: offered[name] for name in offered.keys() & operation.parameter_types.keys()}
     if parent_table is None:
         yield from _iter_all_pages(act, operation, arguments)
         return
+    if table == "invitations":  # The association's own have no member.
+        yield from _iter_all_pages(act, operation, arguments | {"member_id": None})
     for parent in _iter_table_items(act, parent_table, house):
-        if table not in {"submissions", "claims"} or parent["collects_works"]:
+        if table != "claims" or parent["collects_works"]:
             yield from _iter_all_pages(
                 act, operation, arguments | dict.fromkeys(operation.parts, parent["id"])
             )

@@ -82,6 +82,7 @@ class ExhibitView:
     has_capture_time: bool = True
     is_enclosure: bool = False
     file_text: str | None = None
+    removed_at: datetime | None = None
 
     @property
     def is_pdf(self) -> bool:
@@ -465,11 +466,14 @@ def select_any_exhibit(campaign_id: str) -> sa.Exists:
     return sa.exists().where(Exhibit.campaign_id == campaign_id, Exhibit.removed_at.is_(None))
 
 
-def list_exhibits(session: Session, act: Actor, *, campaign_id: str) -> tuple[ExhibitView, ...]:
+def list_exhibits(
+    session: Session, act: Actor, *, campaign_id: str, include_removed: bool = False
+) -> tuple[ExhibitView, ...]:
     """Return a campaign's exhibits. Raise `NotFound` unless the actor is staff or a participant."""
     require_permission(act, Permission.exhibit_read)
     _require_participant(session, act, campaign_id)
-    return tuple(view for view in load_exhibits(session, campaign_id) if is_shared(session, act, view))
+    views = load_exhibits(session, campaign_id, include_removed=include_removed)
+    return tuple(view for view in views if is_shared(session, act, view))
 
 
 def is_shared(session: Session, act: Actor, view: ExhibitView) -> bool:
@@ -562,4 +566,5 @@ def _to_view(row: Exhibit) -> ExhibitView:
         has_capture_time,
         row.is_enclosure,
         row.file_text,
+        row.removed_at,
     )

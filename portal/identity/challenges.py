@@ -1,13 +1,13 @@
 """Issue and consume short-lived, single-use tokens.
 
 The token goes to the browser or into an email; only its hash is stored. One table holds the second sign-in
-step, WebAuthn challenges, OIDC state and password reset links. Private to this package.
+step, WebAuthn challenges, OIDC state and password reset links.
 """
 
 from __future__ import annotations
 
 import secrets
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
@@ -20,6 +20,7 @@ from portal.core.digest import hash_token
 from portal.core.errors import PortalError
 from portal.core.ids import new_id
 from portal.identity.models import Challenge
+from portal.identity.people.email_addresses import address_key
 
 EXPIRED_RETENTION: Final = timedelta(days=1)
 """How long rows are retained after they expire."""
@@ -131,3 +132,11 @@ def invalidate_all_challenges(session: Session, act: Actor, *, person_id: str) -
         .where(Challenge.person_id == person_id, Challenge.used_at.is_(None))
         .values(used_at=act.at)
     )
+
+
+def delete_challenges_for(session: Session, emails: Collection[str]) -> None:
+    """Delete the challenges that store one of the email addresses, such as a request to reset a password."""
+    keys = set(map(address_key, emails))
+    for row in session.scalars(sa.select(Challenge)).all():
+        if address_key(row.data.get("email", "")) in keys:
+            session.delete(row)

@@ -264,9 +264,15 @@ def find_letter_issue(session: Session, letter_id: str) -> IssueView | None:
 
 
 @db.cached_query
-def list_campaign_issues(session: Session, campaign_id: str) -> tuple[IssueView, ...]:
-    """Return the campaign's issues except void ones, oldest first. The caller checks access."""
-    rows = queries.list_live_issues(session, campaign_id)
+def list_campaign_issues(
+    session: Session, campaign_id: str, *, with_void: bool = False
+) -> tuple[IssueView, ...]:
+    """Return the campaign's issues except void ones, oldest first, or else all. The caller checks access."""
+    rows = (
+        db.list_related(session, Issue.campaign_id, campaign_id)
+        if with_void
+        else queries.list_live_issues(session, campaign_id)
+    )
     return tuple(build_issue_view(session, row) for row in rows)
 
 

@@ -74,9 +74,10 @@ def disable_person(session: Session, act: Actor, *, person_id: str) -> None:
 
 
 def enable_person(session: Session, act: Actor, *, person_id: str) -> None:
-    """Re-enable an account. Its seats are unchanged."""
+    """Re-enable an account. Its seats are unchanged. Raises `NotFound` if it was erased."""
     _require_person_manage(act, person_id)
-    get_account(session, act, person_id=person_id)
+    if get_account(session, act, person_id=person_id).person.is_erased:
+        raise NotFound
     enable_account(session, act, person_id=person_id)
 
 

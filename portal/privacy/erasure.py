@@ -7,7 +7,7 @@ receipts still verify.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
@@ -25,10 +25,12 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.db import Base
 from portal.identity.accounts import anonymize_account, disable_account, list_previous_emails
-from portal.identity.people.email_addresses import address_key
+from portal.identity.challenges import delete_challenges_for
+from portal.identity.people.email_addresses import ERASED_DOMAIN, address_key
 from portal.identity.people.service import PersonView, find_person, get_people
 from portal.letters.privacy import erase_press_contacts, list_press_mentions
 from portal.members import privacy
+from portal.members.registry.service import find_association
 from portal.members.seats.service import list_active_seats, list_person_seats
 from portal.notifications import mailer, outbox
 from portal.notifications.inbox import find_inbox_files
@@ -47,14 +49,13 @@ from portal.sending.privacy import (
 )
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.privacy import (
-    ERASED_DOMAIN,
     RequestedPerson,
     erase_signer,
     iter_sign_on_evidence,
     list_requested_people,
 )
 from portal.signoffs.sign_on.lifecycle import erase_applicant, list_applicants
-from portal.tasks.service import expire_task_files
+from portal.tasks.service import anonymize_tasks, expire_task_files
 
 
 @dataclass(frozen=True)
@@ -106,7 +107,7 @@ def _find_person(
             return account, True
         return PersonView(entry.id, entry.email, entry.name, act.language, False, False), False
     account = get_people(session, [person_id]).get(person_id)
-    if account is None or account.email == _get_placeholder_email(person_id):
+    if account is None or account.is_erased:
         raise NotFound
     return account, True
 
@@ -123,6 +124,12 @@ def _count_rows(session: Session, table: str, column: str, person_id: str) -> in
 
 def _list_email_addresses(session: Session, person: PersonView) -> frozenset[str]:
     return list_previous_emails(session, person.id) | {person.email}
+
+
+def _has_address(session: Session, person: PersonView, emails: Iterable[str]) -> bool:
+    return not set(map(address_key, _list_email_addresses(session, person))).isdisjoint(
+        map(address_key, emails)
+    )
 
 
 def list_sign_on_signatures(session: Session, person: PersonView) -> list[str]:
@@ -158,6 +165,12 @@ def _list_blockers(session: Session, act: Actor, person: PersonView) -> Iterator
         yield msg("You cannot erase your own account. Ask another administrator.")
     elif list_person_seats(session, person.id):
         yield msg("Remove this user from all organisations before erasing the account.")
+    association = find_association(session, act)
+    if association and _has_address(session, person, [association.contact]):
+        yield msg(
+            "This email address is the association’s reply-to address. Change it under Settings → "
+            "Association details first."
+        )
 
 
 def _describe_deleted_data(session: Session, person: PersonView, has_account: bool) -> Iterator[LazyMessage]:
@@ -224,6 +237,9 @@ def _describe_retained_data(session: Session, person: PersonView) -> Iterator[La
         yield msg("The name on any issued letter that prints it, and in copies of that letter")
     if _has_accepted_sign_on(session, person):
         yield msg("The name in the receipts for sign-on requests that the user accepted")
+    frames = session.scalars(sa.select(Base.metadata.tables["round"].c.frame))
+    if _has_address(session, person, [frame.get("association", {}).get("contact", "") for frame in frames]):
+        yield msg("The email address on letters that were sent with it as the reply-to address")
     for reference in list_press_mentions(session, [person.name]):
         yield msg(
             "The name in the press statement for %(reference)s (edit the statement to remove it)",
@@ -270,6 +286,7 @@ def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -
     erase_press_contacts(session, addresses)
     outbox.delete_messages_to(session, addresses)
     _delete_stored_responses(session, addresses)
+    delete_challenges_for(session, addresses)
     if preview.has_account:
         _anonymize_account(session, preview.person)
     log.append(session, act, "desk:person:erased", person_id, {})
@@ -288,6 +305,7 @@ def _anonymize_account(session: Session, person: PersonView) -> None:
     for table in PERSONAL_TABLES:
         rows = Base.metadata.tables[table]
         session.execute(sa.delete(rows).where(rows.c.person_id == person.id))
+    anonymize_tasks(session, person_id=person.id, name=ERASED_NAME)
     anonymize_account(
         session, person_id=person.id, name=ERASED_NAME, instead=_get_placeholder_email(person.id)
     )

@@ -8,11 +8,11 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.digest import digest_of
-from portal.identity.people.email_addresses import address_key
+from portal.identity.people.email_addresses import ERASED_DOMAIN, address_key
 from portal.members.contacts import list_contact_people
 from portal.members.privacy import list_unaccepted_invitations
 from portal.sending.models import PlannedSigner
-from portal.signoffs.requests.privacy import ERASED_DOMAIN, RequestedPerson
+from portal.signoffs.requests.privacy import RequestedPerson
 from portal.signoffs.requests.signer_fields import erase_details
 
 

@@ -225,6 +225,12 @@ def expire_task_files(session: Session) -> frozenset[str]:
     return digests
 
 
+def anonymize_tasks(session: Session, *, person_id: str, name: str) -> None:
+    """Erase the requester's details from a person's tasks. The caller must check permissions."""
+    for row in session.scalars(sa.select(Task).filter_by(person_id=person_id)):
+        row.asker = row.asker | {"person_name": name, "address": "", "user_agent": "", "authority": ""}
+
+
 def mark_task_seen(session: Session, act: Actor, *, errand_id: str) -> None:
     """Record that the user has seen the task's result, so that it is not reported again."""
     row = _get_own_row(session, act, errand_id, lock=True)

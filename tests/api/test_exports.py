@@ -15,13 +15,114 @@ from portal.api.rest import tabular
 from portal.api.v1 import OPERATIONS
 from portal.core.errors import Conflict
 from portal.core.permissions import Role
+from portal.identity.people.email_addresses import ERASED_DOMAIN
+from portal.members.registry.membership import set_has_left
+from portal.members.seats.service import end_seat, list_person_seats
+from portal.people import member_merge
+from portal.privacy import erasure
 from portal.rehearsal import scenario
+from portal.signoffs.rounds import closing
 from portal.signoffs.rounds.queries import get_round_row
 from tests.api import scenario as api_scenario
 from tests.application import demo_after_issue
 from tests.application.rows import insert
 from tests.application.small_app import client_of, submit
 from tests.support.sessions import client_for
+
+STORED_IN = {
+    "members": "member WHERE NOT is_supporter",
+    "seats": "seat WHERE member_id IS NOT NULL",
+    "staff": "seat WHERE member_id IS NULL",
+    "authorities": "authority",
+    "invitations": "invitation",
+    "campaigns": "campaign",
+    "exhibits": "exhibit",
+    "submissions": "works_submission",
+    "drafts": "letter",
+    "revisions": "revision",
+    "comments": "letter_comment",
+    "proposals": "letter_proposal",
+    "rounds": "round",
+    "issues": "letter_issue",
+    "deliveries": "delivery",
+    "responses": "response",
+    "inquiries": "inquiry",
+}
+COUNTED_IN = {"participants": "participation", "signoffs": "roll_entry"}
+REFERS_TO = {
+    "member_id": ["members"],
+    "member_ids": ["members"],
+    "joint_issuers": ["members"],
+    "seat_id": ["seats", "staff"],
+    "campaign_id": ["campaigns"],
+    "letter_id": ["drafts"],
+    "revision_id": ["revisions"],
+    "round_id": ["rounds"],
+    "issue_id": ["issues"],
+}
+
+
+def read_tables(data):
+    archive = zipfile.ZipFile(io.BytesIO(data))
+    return {
+        name: list(csv.DictReader(io.StringIO(archive.read(f"{name}.csv").decode("utf-8-sig"))))
+        for name in exports.EXPORT_TABLES
+    }
+
+
+def make_former_records(api):
+    """End a membership, merge a record, erase two users and remove an exhibit. Return both members' ids."""
+    staff = api_scenario.create_user(Role.administrator, Role.case_manager)
+    values = api_scenario.list_path_values()
+    db.run(closing.cancel_round, staff, round_id=values["round_id"][-1], reason="The list is changing.")
+    left, twin, *_ = api_scenario.query_column("SELECT member_id FROM works_submission ORDER BY id")
+    db.run(set_has_left, staff, member_ids=[left], has_left=True)
+    kept = api.post("/api/v1/members", json={"names": {"en": "Ivy Press"}}).json["id"]
+    ids = {"kept_id": kept, "twin_id": twin}
+    shown = db.read(member_merge.preview_member_merge, staff, **ids).digest
+    db.run(member_merge.merge_members, staff, shown=shown, **ids)
+    for member_id in (kept, None):
+        user = api_scenario.create_user(Role.viewer if member_id else Role.auditor, member_id=member_id)
+        (seat,) = db.fetch(list_person_seats, user.person_id)
+        with db.transaction() as session:
+            address = {"email": seat.email, "email_key": seat.email, "member_id": member_id}
+            insert(session, "invitation", state="revoked", roles=[], **address)
+        db.run(end_seat, staff, seat_id=seat.id)
+        shown = db.read(erasure.preview_erasure, staff, person_id=user.person_id).digest
+        db.run(erasure.erase_account, staff, person_id=user.person_id, shown=shown)
+    assert api.delete(f"/api/v1/exhibits/{values['exhibit_id'][0]}").status_code == 204
+    with db.transaction() as session:
+        draft = {"campaign_id": values["campaign_id"][0], "letter_id": values["letter_id"][-1]}
+        insert(session, "letter_issue", state="void", round_id=values["round_id"][-1], **draft)
+    return {left, twin}
+
+
+@pytest.mark.variation
+def test_export_has_every_stored_row_and_every_identifier_resolves(portal, api):
+    former = make_former_records(api)
+    auditor = client_of(portal, api_scenario.create_user(Role.auditor))
+    task_url = submit(auditor, "/exports", table="all", kind="csv").location
+    portal.extensions["rensho-worker"]().drain()
+    tables = read_tables(auditor.get(f"{task_url}/file").data)
+
+    ids = {name: sorted(row["id"] for row in tables[name]) for name in STORED_IN}
+    for name, source in STORED_IN.items():
+        assert ids[name] == sorted(api_scenario.query_column(f"SELECT id FROM {source}")), name
+    for name, source in COUNTED_IN.items():
+        assert [len(tables[name])] == api_scenario.query_column(f"SELECT count(*) FROM {source}"), name
+    for name, rows in tables.items():
+        for column in {key for row in rows for key in row if key.endswith(("_id", "_ids", "_issuers"))}:
+            used = {one for row in rows for one in re.findall(r"[\w-]+", row[column])}
+            assert used <= {one for target in REFERS_TO[column] for one in ids[target]}, (name, column)
+
+    assert {row["id"] for row in tables["members"] if row["left_at"]} == former
+    assert former.isdisjoint(item["id"] for item in api.get("/api/v1/members").json["items"])
+    erased = [row for row in tables["seats"] + tables["staff"] if row["email"].endswith(ERASED_DOMAIN)]
+    assert [(row["person_name"], row["roles"], bool(row["ended_at"])) for row in erased] == [
+        ("—", "[]", True)
+    ] * 2
+    assert sum(bool(row["removed_at"]) for row in tables["exhibits"]) == 1
+    assert "replaced" in {row["state"] for row in tables["submissions"]}
 
 
 @pytest.mark.integration
@@ -53,20 +154,8 @@ def test_every_api_list_can_be_exported_as_a_table(portal, api):
         worker.drain()
         return auditor.get(f"{task_url}/file").data
 
-    archive = zipfile.ZipFile(io.BytesIO(export("all", "csv")))
-    tables = {
-        name: list(csv.DictReader(io.StringIO(archive.read(f"{name}.csv").decode("utf-8-sig"))))
-        for name in exports.EXPORT_TABLES
-    }
+    tables = read_tables(export("all", "csv"))
     assert [name for name, rows in tables.items() if not rows] == ["supporters"]  # The scenario has none.
-    for name, table in (
-        ("signoffs", "roll_entry"),
-        ("deliveries", "delivery"),
-        ("revisions", "revision"),
-        ("authorities", "authority"),
-        ("proposals", "letter_proposal"),
-    ):
-        assert [len(tables[name])] == api_scenario.query_column(f"SELECT count(*) FROM {table}")
     assert all(row["subject.en"] or row["subject.ja"] for row in tables["signoffs"])
     assert {bool(row["answered_by"]) for row in tables["signoffs"] if row["decision"]} == {True}
     assert tables["members"][-1]["names.en"] == "'=1+1"

@@ -2,6 +2,7 @@
 
 import json
 import re
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -12,8 +13,10 @@ from portal.audit import integrity
 from portal.core.actor import StepUpProof, system_actor
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, StepUpRequiredError
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Role
 from portal.identity import accounts, challenges, sessions
+from portal.identity.login.password_reset import request_password_reset
 from portal.identity.models import AccountEvent, SignInSession
 from portal.members.models import Association
 from portal.members.registry.service import find_association, update_association_settings
@@ -21,6 +24,7 @@ from portal.members.seats.service import end_seat, list_person_seats
 from portal.notifications import outbox
 from portal.privacy import data_export, erasure, inventory, purge, retention
 from portal.tasks.runner import TASK_RETENTION
+from portal.tasks.service import enqueue_task
 from tests.application.rows import insert
 from tests.conftest import make_actor
 from tests.members.conftest import inbox  # noqa: F401 - writes email to a folder
@@ -219,6 +223,40 @@ def test_erased_person_remains_only_in_evidence_that_still_verifies(scenario):
     assert db.read(lambda s, _a: integrity.verify_log(s, None), scenario.staff).problems == ()
     with pytest.raises(NotFound):  # already erased
         erase(scenario, person_id)
+
+
+def test_erasure_clears_tasks_and_password_reset_requests(scenario):
+    user = replace(scenario.signatories[scenario.member_ids[0]], address="192.0.2.77", user_agent="Wren/7")
+    email = db.read(erasure.preview_erasure, scenario.staff, person_id=user.person_id).person.email
+    db.run(enqueue_task, user, kind="works.export", key="key", title=msg("Members"), steps=(), payload={})
+    anonymous = replace(user, person_id=None)
+    request_password_reset(anonymous, email=email.upper())
+    request_password_reset(system_actor(AT), email="other@member.example")
+    traces = (user.person_name, user.address, user.user_agent, email.upper())
+    assert {"errand", "challenge"} <= list_tables_with(*traces)
+    end_seats(scenario, user.person_id)
+    erase(scenario, user.person_id)
+    assert list_tables_with(*traces).isdisjoint({"errand", "challenge"})
+    assert "challenge" in list_tables_with("other@member.example")
+
+
+def test_reply_to_address_blocks_erasure_until_it_is_changed(scenario):
+    def set_reply_to(email):
+        with db.transaction() as session:
+            session.get(Association, 1).contact = email
+
+    def preview():
+        return db.read(erasure.preview_erasure, scenario.staff, person_id=person_id)
+
+    person_id = scenario.signatories[scenario.member_ids[0]].person_id
+    set_reply_to(preview().person.email.upper())
+    scenario.open()
+    end_seats(scenario, person_id)
+    with pytest.raises(Conflict, match="reply-to"):
+        erase(scenario, person_id)
+    set_reply_to("office@alliance.example")
+    assert any("reply-to" in message.render("en") for message in preview().stays)
+    erase(scenario, person_id)
 
 
 def test_erasure_retains_title_and_authority_only_for_people_who_signed(scenario):

@@ -4,10 +4,19 @@ import json
 import os
 from pathlib import Path
 
+import pytest
+
 from portal import db
+from portal.core.errors import NotFound
+from portal.core.permissions import Role
+from portal.identity.people.email_addresses import ERASED_DOMAIN
+from portal.members.accounts import enable_person
 from portal.members.registry.service import find_association
 from portal.members.seats.service import end_seat, list_person_seats
+from portal.privacy.erasure import erase_account, preview_erasure
 from portal.privacy.retention import CONFIGURABLE_RULES
+from tests.api.scenario import create_user
+from tests.application.rows import insert
 from tests.application.small_app import client_of, submit
 from tests.signoffs.scenario import build_scenario
 
@@ -73,3 +82,29 @@ def test_retention_export_and_erasure_pages_work_for_permitted_roles(app, caplog
     assert administrator.get(erase_path).status_code == 404
     assert signer.get(own_data).status_code == 303  # signed out
     assert administrator.get(f"/people/{person.person_id}").status_code == 200
+
+
+def test_pages_offer_no_action_that_cannot_apply_to_a_staff_user(app):
+    scenario = build_scenario(1)
+    administrator, manager = client_of(app, scenario.staff), client_of(app, create_user(Role.case_manager))
+    (seat,) = db.fetch(list_person_seats, create_user(Role.auditor).person_id)
+    with db.transaction() as session:
+        insert(session, "invitation", state="accepted", email=seat.email, email_key=seat.email, roles=[])
+    seat_path, account_path = f"/seats/{seat.id}", f"/people/{seat.person_id}"
+
+    def list_actions(client, path):
+        page = client.get(path)
+        assert page.status_code == 200
+        labels = ('value="save"', "Hand over", "Remove user", "Enable account", "Erase account")
+        return [label for label in labels if label in page.text]
+
+    assert list_actions(administrator, seat_path) == ['value="save"', "Hand over", "Remove user"]
+    assert list_actions(manager, seat_path) == []
+
+    db.run(end_seat, scenario.staff, seat_id=seat.id)
+    shown = db.read(preview_erasure, scenario.staff, person_id=seat.person_id).digest
+    db.run(erase_account, scenario.staff, person_id=seat.person_id, shown=shown)
+    assert list_actions(administrator, seat_path) == list_actions(administrator, account_path) == []
+    assert ERASED_DOMAIN not in administrator.get("/association").text
+    with pytest.raises(NotFound):
+        db.run(enable_person, scenario.staff, person_id=seat.person_id)

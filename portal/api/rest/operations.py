@@ -2,6 +2,7 @@
 
 An operation's function takes the session and the actor, then any of these by name: its path parameters,
 ``body``, ``paging``, ``if_match``, ``house`` and ``prepared``. Its annotations define the schemas.
+Only `portal.api.exports` passes ``is_export``.
 """
 
 from __future__ import annotations

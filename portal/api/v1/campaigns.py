@@ -234,6 +234,7 @@ class Exhibit(ResponseModel):
     is_enclosure: Annotated[
         bool, Field(description="If true, the file is sent with the letter by default.")
     ] = False
+    removed_at: Annotated[datetime | None, Field(description="Set only in the portal's export.")] = None
 
 
 def _serialize_campaign(view: campaigns.CampaignView) -> Campaign:
@@ -325,9 +326,12 @@ def ask_members(session: Session, act: Actor, campaign_id: Id, body: Asking) -> 
 
 
 @api.route("GET /campaigns/{campaign_id}/exhibits", READ, msg("List exhibits"))
-def list_exhibits(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Exhibit]:
+def list_exhibits(
+    session: Session, act: Actor, campaign_id: Id, paging: Paging, *, is_export: bool = False
+) -> Page[Exhibit]:
     """List the exhibits in the order in which they were added."""
-    return paging.page(map(Exhibit.of, evidence.list_exhibits(session, act, campaign_id=campaign_id)))
+    views = evidence.list_exhibits(session, act, campaign_id=campaign_id, include_removed=is_export)
+    return paging.page(map(Exhibit.of, views))
 
 
 def _prepare_upload(act: Actor, body: ExhibitEntry) -> EnclosedPdf | None:

@@ -481,10 +481,14 @@ def list_clauses(session: Session, act: Actor, paging: Paging) -> Page[Clause]:
 
 
 @api.route("GET /campaigns/{campaign_id}/issues", READ, msg("List issued letters"))
-def list_issues(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Issue]:
+def list_issues(
+    session: Session, act: Actor, campaign_id: Id, paging: Paging, *, is_export: bool = False
+) -> Page[Issue]:
     """List the issued letters, published or not."""
     require_permission(act, Permission.record_read)
-    issues = letters.list_campaign_issues(session, campaigns.get_campaign(session, act, campaign_id).id)
+    issues = letters.list_campaign_issues(
+        session, campaigns.get_campaign(session, act, campaign_id).id, with_void=is_export
+    )
     return paging.page(map(Issue.of, issues))
 
 

@@ -236,6 +236,7 @@ class Seat(ResponseModel):
         Field(description="Whether a signing role is inactive for lack of verified, current authority."),
     ]
     rests: Annotated[bool, Field(description="Whether the account is disabled.")]
+    ended_at: Annotated[datetime | None, Field(description="Set only in the portal's export.")] = None
 
 
 class Authority(ResponseModel):
@@ -347,10 +348,10 @@ def _serialize_line(
     )
 
 
-def _list_seat_models(session: Session, act: Actor, member_id: str | None) -> list[Seat]:
+def _list_seat_models(session: Session, act: Actor, member_id: str | None, *, with_ended: bool) -> list[Seat]:
     return [
-        Seat.of(seat, roles=sorted(seat.roles))
-        for seat in seats.list_seats(session, act, member_id=member_id)
+        Seat.of(seat, roles=[] if seat.ended_at else sorted(seat.roles))
+        for seat in seats.list_seats(session, act, member_id=member_id, with_ended=with_ended)
     ]
 
 
@@ -359,9 +360,9 @@ def _serialize_invitation(view: InvitationView) -> Invitation:
 
 
 @api.route("GET /members", READ, msg("List members"))
-def list_members(session: Session, act: Actor, paging: Paging) -> Page[Member]:
+def list_members(session: Session, act: Actor, paging: Paging, *, is_export: bool = False) -> Page[Member]:
     """List the members, excluding those that have left."""
-    return paging.page(_serialize_members(session, registry.list_members(session, act)))
+    return paging.page(_serialize_members(session, registry.list_members(session, act, with_left=is_export)))
 
 
 @api.route("POST /members", WRITE, msg("Create a member"), creates="/members/{id}")
@@ -447,16 +448,18 @@ def import_registry(
 
 
 @api.route("GET /members/{member_id}/seats", READ, msg("List a member’s users"))
-def list_seats(session: Session, act: Actor, member_id: Id, paging: Paging) -> Page[Seat]:
+def list_seats(
+    session: Session, act: Actor, member_id: Id, paging: Paging, *, is_export: bool = False
+) -> Page[Seat]:
     """List a member's users, excluding those whose seats have ended."""
     registry.get_member(session, act, member_id=member_id)
-    return paging.page(_list_seat_models(session, act, member_id))
+    return paging.page(_list_seat_models(session, act, member_id, with_ended=is_export))
 
 
 @api.route("GET /association/seats", READ, msg("List the association’s users"))
-def list_staff(session: Session, act: Actor, paging: Paging) -> Page[Seat]:
+def list_staff(session: Session, act: Actor, paging: Paging, *, is_export: bool = False) -> Page[Seat]:
     """List the association's users, excluding those whose seats have ended."""
-    return paging.page(_list_seat_models(session, act, None))
+    return paging.page(_list_seat_models(session, act, None, with_ended=is_export))
 
 
 @api.route("GET /authorities", READ, msg("List requests to verify signing authority"))
@@ -476,13 +479,14 @@ def list_authorities(session: Session, act: Actor, paging: Paging) -> Page[Autho
 
 
 @api.route("GET /members/{member_id}/invitations", READ, msg("List a member’s invitations"))
-def list_invitations(session: Session, act: Actor, member_id: Id, paging: Paging) -> Page[Invitation]:
+def list_invitations(
+    session: Session, act: Actor, member_id: Id, paging: Paging, *, is_export: bool = False
+) -> Page[Invitation]:
     """List a member's invitations, excluding revoked ones."""
-    registry.get_member(session, act, member_id=member_id)
-    invitations = invitations_service.list_invitations(session, act, member_id=member_id)
-    return paging.page(
-        _serialize_invitation(invitation) for invitation in invitations if invitation.state != "revoked"
-    )
+    if not is_export:
+        registry.get_member(session, act, member_id=member_id)
+    views = invitations_service.list_invitations(session, act, member_id=member_id, with_erased=is_export)
+    return paging.page(_serialize_invitation(view) for view in views if is_export or view.state != "revoked")
 
 
 @api.route("GET /invitations/{invitation_id}", READ, msg("Get an invitation"))

@@ -19,7 +19,7 @@ from portal.works.claims.service import list_work_claims
 from portal.works.dto import NumberedRow, WorkClaim
 from portal.works.fields.work import WorkKind
 from portal.works.submissions import review
-from portal.works.submissions.latest import get_latest_submissions
+from portal.works.submissions.latest import get_latest_submissions, map_submission_histories
 from portal.works.submissions.service import get_submission_scope, get_submitted_range
 
 api = OperationGroup("works", msg("Works lists"))
@@ -114,11 +114,17 @@ def _serialize_work(numbered_row: NumberedRow) -> Work:
 
 
 @api.route("GET /campaigns/{campaign_id}/submissions", READ, msg("List submitted works lists"))
-def list_submissions(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Submission]:
+def list_submissions(
+    session: Session, act: Actor, campaign_id: Id, paging: Paging, *, is_export: bool = False
+) -> Page[Submission]:
     """List each member's latest submission."""
     require_permission(act, Permission.board_read)
-    require_collects_works(session, campaigns.get_campaign(session, act, campaign_id).id)
-    latest = get_latest_submissions(session, campaign_id)
+    latest = get_latest_submissions(session, campaigns.get_campaign(session, act, campaign_id).id)
+    if is_export:
+        states = {view.id: view.state for view in latest.values()}
+        rows = (row for history in map_submission_histories(session, campaign_id).values() for row in history)
+        return paging.page(Submission.of(row, state=states.get(row.id, "replaced")) for row in rows)
+    require_collects_works(session, campaign_id)
     return paging.page(map(Submission.of, latest.values()))
 
 

@@ -9,6 +9,8 @@ from typing import Final
 from portal.core.i18n.messages import LazyMessage, msg
 
 _MAX_LENGTH: Final = 320
+ERASED_DOMAIN: Final = "erased.invalid"
+"""The reserved domain (RFC 2606 §2) of the placeholder that replaces an erased address."""
 
 
 def address_key(text: str) -> str:

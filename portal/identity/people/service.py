@@ -19,7 +19,7 @@ from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.core.ids import new_id
 from portal.identity.models import Person
 from portal.identity.people import passwords
-from portal.identity.people.email_addresses import address_key, get_email_error
+from portal.identity.people.email_addresses import ERASED_DOMAIN, address_key, get_email_error
 from portal.jobs import queue
 
 PREFERENCES: Final[Mapping[str, frozenset[str]]] = {
@@ -42,6 +42,10 @@ class PersonView:
     disabled: bool
     calendar: str | None = None
     timezone: str | None = None
+
+    @property
+    def is_erased(self) -> bool:
+        return self.email.endswith(f"@{ERASED_DOMAIN}")
 
 
 def _person_view(row: Person) -> PersonView:

@@ -25,7 +25,7 @@ from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LANGUAGES, SOURCE_LANGUAGE, LazyMessage, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
-from portal.identity.people.email_addresses import address_key, get_email_error
+from portal.identity.people.email_addresses import ERASED_DOMAIN, address_key, get_email_error
 from portal.identity.people.service import find_person, get_people, get_person_name_error
 from portal.members.authority_rules import BINDING_ROLES, is_same_person_name
 from portal.members.dto import InvitationView
@@ -408,10 +408,14 @@ def require_invitation_read(act: Actor, member_id: str | None) -> None:
     require_seat_permission(act, Permission.seat_read, member_id)
 
 
-def list_invitations(session: Session, act: Actor, *, member_id: str | None) -> tuple[InvitationView, ...]:
+def list_invitations(
+    session: Session, act: Actor, *, member_id: str | None, with_erased: bool = False
+) -> tuple[InvitationView, ...]:
     """Return the invitations of a member (None for the association) with delivery states, newest first."""
     require_invitation_read(act, member_id)
     query = sa.select(Invitation).where(Invitation.member_id == member_id).order_by(Invitation.id.desc())
+    if not with_erased:
+        query = query.where(~Invitation.email_key.endswith(f"@{ERASED_DOMAIN}"))
     return build_invitation_views(session, session.scalars(query.where(build_visibility_filter(act))))
 
 

@@ -205,9 +205,13 @@ def get_seat(session: Session, act: Actor, *, seat_id: str) -> SeatView:
     return view
 
 
-def list_seats(session: Session, act: Actor, *, member_id: str | None) -> tuple[SeatView, ...]:
+def list_seats(
+    session: Session, act: Actor, *, member_id: str | None, with_ended: bool = False
+) -> tuple[SeatView, ...]:
     """Return the active seats of a member (None for the association), including disabled accounts'."""
     require_seat_permission(act, Permission.seat_read, member_id)
+    if with_ended:
+        return seat_views(session, session.scalars(sa.select(Seat).filter_by(member_id=member_id)))
     return _list_including_disabled(session, member_id)
 
 

@@ -172,6 +172,7 @@ def seat(seat_id: str) -> ResponseReturnValue:
         and Role.officer in view.granted
         and not db.read(get_self_appointment_error, act),
         has_verifier=db.read(has_verifier, act, seat=view),
+        may_manage=view.ended_at is None and (view.member_id is not None or Role.administrator in act.roles),
         seat=view,
         problems=submitted.problems,
         claims=db.read(list_seat_claims, act, seat_id=seat_id),

@@ -16,14 +16,13 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.core.permissions import Role
 from portal.drafting.service import load_letter
-from portal.identity.people.email_addresses import address_key
+from portal.identity.people.email_addresses import ERASED_DOMAIN, address_key
 from portal.members.company_emails import CompanyEmail, email_company
 from portal.signoffs import tally
 from portal.signoffs.corrections.models import Objection
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import Round, Signoff
 from portal.signoffs.requests.models import SignatureRequest, is_for_letter
-from portal.signoffs.requests.privacy import ERASED_DOMAIN
 from portal.signoffs.requests.recipients import RequestedSigner, list_round_recipients
 from portal.signoffs.rounds.queries import get_round_row
 

@@ -5,19 +5,16 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Final
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
-from portal.identity.people.email_addresses import address_key
+from portal.identity.people.email_addresses import ERASED_DOMAIN, address_key
 from portal.signoffs.models import Signoff
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.signer_fields import erase_details
-
-ERASED_DOMAIN: Final = "erased.invalid"
-"""The reserved domain (RFC 2606 §2) of the placeholder that replaces an erased address."""
 
 
 @dataclass(frozen=True)
