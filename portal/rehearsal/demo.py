@@ -372,7 +372,7 @@ def _add_discussion(
         text="証拠一覧に記載します。/ The list of exhibits will say so.",
         audience=Audience.participants,
     )
-    place, old_text, new_text = ("finding", "p1"), "よく似た", "類似する点のある"
+    place, old_text, new_text = ("finding", "p1"), "可能性がある", "可能性を否定できない"
     source = passages.get_passage(revision.document, "ja", place).source
     db.run(
         proposals.create_proposals,
