@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import signal
 import sys
+from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
@@ -68,7 +69,9 @@ def backup(file: Path, keys: Path | None) -> None:
 
     require_database()
     act = get_command_actor()
-    handler = signal.signal(signal.SIGTERM, signal.default_int_handler)  # Ctrl-C deletes the partial file.
+    handler = None
+    with suppress(ValueError):  # Only the main thread can set a handler. Ctrl-C's deletes the partial file.
+        handler = signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         passphrase = _read_passphrase(keys)
         result = create_backup(file, act, house=load_installation(), passphrase=passphrase)
@@ -77,7 +80,8 @@ def backup(file: Path, keys: Path | None) -> None:
     except OSError as error:
         _exit_with_os_error(file, error)
     finally:
-        signal.signal(signal.SIGTERM, handler)
+        if handler is not None:
+            signal.signal(signal.SIGTERM, handler)
     print_message(
         msg(
             "Backup saved to %(file)s (log entries: %(entries)s, rows: %(rows)s, files: %(files)s).",
