@@ -8,6 +8,7 @@ If one changed a list and the other the sentence that leads into it, it contains
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from difflib import SequenceMatcher
@@ -74,12 +75,40 @@ def merge_texts(base: str, theirs: str, yours: str, *, by_word: bool = False) ->
         result += their_side
         if their_side != your_side:
             result += your_side
-            conflicts.append((_describe(their_side), _describe(your_side)))
+            conflicts.append(
+                (
+                    _describe(their_side or _find_moved(your_side, versions[1], versions[0])),
+                    _describe(your_side or _find_moved(their_side, versions[2], versions[0])),
+                )
+            )
     shown = "\n".join(text for pair in conflicts for text in pair)
     disputed = find_disputed_sentences(*map(_split_units, (*versions, result)))
     if disputed := {sentence for sentence in disputed if sentence not in shown}:
         conflicts.append((_quote_passages(versions[1], disputed), _quote_passages(versions[2], disputed)))
     return MergeResult(_join_renumbered(result), tuple(conflicts))
+
+
+def has_both_versions(text: str, theirs: str, yours: str) -> bool:
+    """Return True if *text* still has both sides of a conflict, or all the sentences in which they differ."""
+    found, first, second = (
+        Counter(
+            unit.strip() for unit in _split_units(_split_normalized(source)) if not isinstance(unit, Syntax)
+        )
+        for source in (text, theirs, yours)
+    )
+    if first - second and second - first:
+        return (first - second) + (second - first) <= found
+    return bool(first and second) and first + second <= found
+
+
+def _find_moved(passages: list[str], side: list[str], base: list[str]) -> list[str]:
+    """Return the new versions of *passages* that *side* has elsewhere. Otherwise it deleted them."""
+    return [
+        new
+        for new in side
+        if new not in base
+        and any(Levenshtein.normalized_similarity(old, new) >= MIN_SIMILARITY for old in passages)
+    ]
 
 
 def _follow_moves(versions: Sequence[list[str]]) -> list[list[str]]:

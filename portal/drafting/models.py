@@ -179,6 +179,20 @@ class ExportedText(Base):
     document: Mapped[Any] = mapped_column(Json, comment="languages, prevails, subject, sections")
 
 
+class UploadedText(Base):
+    """An exported Word file as it was uploaded. Once saved, it is the base of the file's next upload."""
+
+    __tablename__ = "uploaded_text"
+
+    letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"), primary_key=True)
+    id: Mapped[str] = mapped_column(Id, primary_key=True)
+    download_id: Mapped[str] = mapped_column(sa.Text, comment="the id that the file carries")
+    document: Mapped[Any] = mapped_column(Json, comment="languages, prevails, subject, sections")
+    recipient: Mapped[Any] = mapped_column(Json, comment="the editor's recipient fields, by name")
+    uploaded_at: Mapped[datetime] = mapped_column(Instant)
+    is_saved: Mapped[bool] = mapped_column(default=False)
+
+
 class EditorPresence(Base):
     """An editor's presence: when they last loaded or polled the working copy's page."""
 

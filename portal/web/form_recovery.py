@@ -53,8 +53,8 @@ _INTERNAL_FIELDS: Final = frozenset(
     }
 )
 _EDITOR_FIELDS: Final = re.compile(
-    r"_document$|^(began|version)_|^(saved|opened)_recipient$"
-    r"|^(instead_of|shown_list|detected|paste_notices|import_doubts)$"
+    r"_document$|^(began|conflicts|version)_|^(saved|opened)_recipient$"
+    r"|^(instead_of|shown_list|detected|paste_notices|import_doubts|uploads)$"
 )
 _ID_OR_DIGEST: Final = re.compile(r"(?:sha256:)?[0-9a-f]{32,64}")
 _CHOICE_CODE: Final = re.compile(r"[a-z_]+|1")

@@ -11,6 +11,8 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from portal import db
+from portal.campaigns.forms import format_addressee
+from portal.campaigns.service import load_campaign
 from portal.core.errors import Conflict
 from portal.identity.people.service import create_person
 from tests.application.small_app import client_with_new_seat
@@ -27,7 +29,19 @@ PARAGRAPHS = (
 )
 ADDITIONS = ("Storms closed the lock {} times.", "Only {} cranes still work.", "Pilots charge {} guineas.")
 ENDINGS = ("of it fell by {} tonnes.", "night shifts lost {} hours.", "tugboat crews quit {} weeks ago.")
-ACTIONS = ("save", "return_file", "propose", "propose_in_word", "accept", "accept", "reject", "publish")
+ACTIONS = (
+    *(
+        "save",
+        "move",
+        "return_file",
+        "return_file",
+        "undo_in_word",
+        "download",
+        "readdress",
+        "readdress_in_word",
+    ),
+    *("propose", "propose_in_word", "accept", "accept", "adapt", "reject", "publish"),
+)
 STEPS = st.tuples(
     st.sampled_from(ACTIONS),
     st.integers(0, 1),
@@ -98,13 +112,17 @@ class Edit:
 class Team:
     """Two staff and two members. Each of the staff has an editor and a Word file open, which grow stale.
 
-    A user who is shown a conflict gives up the edit. ``expected`` holds what was saved or accepted.
+    A user who is shown a conflict presses Save once more, and then gives up the edit and the file.
+    ``expected`` and ``recipient`` hold what was saved or accepted.
     """
 
     def __init__(self, draft, colleague):
         self.draft, self.staff = draft.start(*PARAGRAPHS), (draft.staff, colleague)
         self.expected, self.numbers, self.proposed = set(list_sentences(draft.text)), count(100), {}
-        self.accepted = set()
+        self.accepted, self.undo = set(), {}
+        self.recipient = {"office_en": "Berth Office 1", "address": "2 Quay Street"}
+        url, values = read_form(draft.staff.get(f"{draft.path}/edit"), "Save")
+        assert draft.staff.post(url, data=values | self.recipient).status_code == 303
         self.editors = [client.get(f"{draft.path}/edit") for client in self.staff]
         self.files = [draft.download(client) for client in self.staff]
 
@@ -140,18 +158,80 @@ class Team:
         assert response.status_code in {303, 409}
         if response.status_code == 303:
             self.record(edit)
+        else:
+            self.insist(who, response, edit)
         self.editors[who] = self.staff[who].get(url)
 
-    def return_file(self, who, kind, pick):
-        client, word = self.staff[who], self.files[who]
-        edit = self.choose_edit(read_body(word), kind, pick)
-        page = self.draft.upload(edit.apply_in_word(word), client)
+    def insist(self, who, page, edit):
+        """Press Save again if the conflict's text has two wordings of one sentence."""
+        if "conflicting edits" not in page.text:
+            return
+        url, values = read_form(page, "Save")
+        wordings = {re.sub(r"\d+", "", text) for text in edit.removed if edit.kind == "reword"}
+        rivals = {text for text in self.expected - {*edit.removed} if re.sub(r"\d+", "", text) in wordings}
+        if rivals and {*rivals, *edit.added} <= {*list_sentences(values["text_en"])}:
+            assert self.staff[who].post(url, data=values).status_code == 409, "both versions were saved"
+
+    def move(self, who, _kind, _pick):
+        url, values = read_form(self.editors[who], "Save")
+        subject, first, *others = values["text_en"].replace("\r\n", "\n").strip().split("\n\n")
+        moved = "\n\n".join([subject, *others, first])
+        assert self.staff[who].post(url, data=values | {"text_en": moved}).status_code in {303, 409}
+        self.editors[who] = self.staff[who].get(url)
+
+    def download(self, who, *_choices):
+        self.files[who] = self.draft.download(self.staff[who])
+        self.undo.pop(who, None)
+
+    def upload(self, who, data, edit):
+        """Upload and save a file, which stays open in Word. Return False after a conflict."""
+        page = self.draft.upload(data, self.staff[who])
         assert page.status_code in {200, 409}
         if page.status_code == 200:
             url, values = read_form(page, "Save")
-            assert client.post(url, data=values).status_code == 303
+            page = self.staff[who].post(url, data=values)
+            assert page.status_code == 303 or (edit.kind == "readdress" and "Someone else" in page.text)
+        else:
+            self.insist(who, page, edit)
+        if page.status_code == 303:
             self.record(edit)
-        self.files[who] = self.draft.download(client)
+        else:
+            self.download(who)
+        return page.status_code == 303
+
+    def return_file(self, who, kind, pick):
+        word = self.files[who]
+        edit = self.choose_edit(read_body(word), kind, pick)
+        self.undo[who] = word.save(), Edit("undo", "", edit.added, edit.removed)
+        self.upload(who, edit.apply_in_word(word), edit)
+
+    def undo_in_word(self, who, *_choices):
+        if who in self.undo:
+            data, edit = self.undo.pop(who)
+            self.files[who] = WordSimulator(data)
+            self.upload(who, data, edit)
+
+    def readdress(self, who, _kind, pick):
+        name = list(self.recipient)[pick % 2]
+        self.recipient[name] = re.sub(r"\d+", str(next(self.numbers)), self.recipient[name])
+        url, values = read_form(self.staff[who].get(f"{self.draft.path}/edit"), "Save")
+        assert self.staff[who].post(url, data=values | {name: self.recipient[name]}).status_code == 303
+
+    def readdress_in_word(self, who, _kind, pick):
+        name, word = list(self.recipient)[pick % 2], self.files[who]
+        old = re.search(re.sub(r"\d+", "[0-9]+", self.recipient[name]), "\n".join(word.texts()))[0]
+        new = re.sub(r"\d+", str(next(self.numbers)), old)
+        for node in word.find(old).iter("{*}t"):
+            node.text = node.text.replace(old, new)
+        self.undo.pop(who, None)
+        is_saved = self.upload(who, word.save(), Edit("readdress", ""))
+        assert not is_saved or old == self.recipient[name], "a colleague's correction was overwritten"
+        if is_saved:
+            self.recipient[name] = new
+
+    def load_recipient(self):
+        fields = format_addressee(db.fetch(load_campaign, self.draft.scenario.campaign_id).addressee)
+        return {name: fields[name] for name in self.recipient}
 
     def propose(self, who, _kind, pick):
         blocks = list(self.draft.revision.document.iter_blocks("en"))
@@ -179,6 +259,25 @@ class Team:
                 self.record(self.proposed[chosen])
                 self.accepted.add(chosen)
 
+    def adapt(self, who, _kind, pick):
+        """Accept a proposal with one more sentence, after the other user has saved an edit."""
+        proposals = [item for item in self.draft.list_proposals() if item.is_open]
+        if not proposals:
+            return
+        chosen = proposals[pick % len(proposals)].id
+        page = self.staff[who].get(f"/proposals/{chosen}/adapt")
+        if "Accept wording" not in page.text or "Where both change" in page.text:
+            return
+        url, values = read_form(page, "Accept wording")
+        self.save(1 - who, "reword", pick)
+        added = f"Dues rose {next(self.numbers)} times."
+        response = self.staff[who].post(url, data=values | {"text": f"{values['text']} {added}"})
+        if any(item.id == chosen and not item.is_open for item in self.draft.list_proposals()):
+            self.record(self.proposed[chosen])
+            self.expected.add(added)
+        else:
+            assert added in response.text, "the typed wording was lost"
+
     def reject(self, who, kind, pick):
         self.accept(who, kind, pick, "decline")
 
@@ -198,12 +297,18 @@ def users(app):
 @settings(max_examples=200 if SOAK else 6)
 @example([("propose_in_word", 0, "split_and_reword", 0), ("reject", 0, "", 0), ("accept", 0, "", 0)])
 @example([("propose_in_word", 0, "join_and_reword", 1), ("accept", 0, "", 0)])
+@example([("return_file", 0, "add", 0), ("return_file", 1, "reword", 4), ("undo_in_word", 0, "", 0)])
+@example([("readdress", 1, "", 1), *[("readdress_in_word", 0, "", pick) for pick in (0, 0, 1)]])
+@example([("save", 0, "reword", 0), ("save", 1, "reword", 0)])
+@example([("move", 0, "", 0), ("return_file", 1, "reword", 0), ("return_file", 0, "reword", 0)])
+@example([("propose_in_word", 0, "split_and_reword", 0), ("adapt", 0, "", 0)])
 @given(st.lists(STEPS, min_size=14, max_size=24))
 def test_draft_has_each_saved_or_accepted_sentence_once_and_no_other(users, steps):
     team = Team(*users)
     for action, *choices in steps:
         getattr(team, action)(*choices)
         assert Counter(list_sentences(team.draft.text)) == Counter(team.expected), (action, team.draft.text)
+        assert team.load_recipient() == team.recipient
     for proposal in team.draft.list_proposals():
         if proposal.id in team.accepted and team.expected.issuperset(team.proposed[proposal.id].added):
             assert proposal.state == "accepted", "a change that is in the draft must not be reopened"

@@ -11,6 +11,7 @@ import zipfile
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from itertools import batched
 from typing import Any, Final
 
 from lxml import etree
@@ -24,6 +25,8 @@ from portal.drafting.docx.structure import (
     CONTENT_TYPES,
     CUSTOM,
     DIGEST_NAME,
+    DOWNLOAD_NAME,
+    RECIPIENT_NAME,
     RELATIONS,
     SUBJECT_STYLE_NAME,
     UNPRINTED_SUBJECT_NAME,
@@ -50,11 +53,14 @@ class DocxMetadata:
     """The file's metadata: letter number, revision number and publication time.
 
     ``revision`` is 0 for an unpublished draft, and ``letter`` is 0 for a document that is not a letter.
+    A file that may be returned has a ``download_id``, and the ``recipient``'s fields in URL encoding.
     """
 
     letter: int
     revision: int
     published_at: datetime
+    download_id: str = ""
+    recipient: str = ""
 
 
 def write_docx(
@@ -208,6 +214,11 @@ def _build_custom_properties(document: Document, metadata: DocxMetadata) -> Any:
         "Rensho letter": str(metadata.letter),
         "Rensho revision": str(metadata.revision),
         DIGEST_NAME: document.digest,
+        **({DOWNLOAD_NAME: metadata.download_id} if metadata.download_id else {}),
+        **{
+            f"{RECIPIENT_NAME}{number:03}": "".join(part)
+            for number, part in enumerate(batched(metadata.recipient, 255, strict=False))
+        },
         **{SUBJECT_STYLE_NAME + code: style.value for code, style in document.subject_style.items()},
         **{
             UNPRINTED_SUBJECT_NAME + code: subject

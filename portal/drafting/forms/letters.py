@@ -22,6 +22,7 @@ from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.document.blocks import list_entries
 from portal.document.document import MAX_SUBJECT, Document, SubjectStyle
 from portal.document.inline import to_plain_text
+from portal.document.merge import MergeResult, has_both_versions
 from portal.document.plain_text import MAX_SOURCE, parse_source
 from portal.drafting import search
 from portal.drafting.finished_pdf import list_pdf_notices
@@ -358,6 +359,12 @@ def build_edit_form(languages: Sequence[str]) -> Any:
         paste_notices = HiddenField()
         import_doubts = HiddenField()
         replaces_text = HiddenField()
+        uploads = HiddenField()
+        """The ids of the uploads that were merged into this form, separated by spaces."""
+
+        @property
+        def upload_ids(self) -> list[str]:
+            return (self.uploads.data or "").split()
 
         def hold_report(self, imported: ImportedLetter, *, replaces_text: bool) -> None:
             """Carry the notices and doubts of *imported* until its text is saved."""
@@ -376,6 +383,18 @@ def build_edit_form(languages: Sequence[str]) -> Any:
                 field.data = f"{field.data}&{pairs}" if field.data and not replaces_text else pairs
             self.replaces_text.data = "1" if replaces_text else self.replaces_text.data
 
+        def track_conflicts(self, merged: Mapping[str, MergeResult]) -> dict[str, list[tuple[str, str]]]:
+            """Return the conflicts of *merged* and the earlier ones that are still open, and carry them."""
+            conflicts = {}
+            for code in languages:
+                field, text = self[f"conflicts_{code}"], self[f"text_{code}"].data or ""
+                earlier = () if "keep_both" in request.form else parse_qsl(field.data or "")
+                pairs = [pair for pair in earlier if has_both_versions(text, *pair)]
+                if pairs := [*pairs, *(merged[code].touching if code in merged else ())]:
+                    conflicts[code] = pairs
+                field.data = urlencode(pairs)
+            return conflicts
+
         def read_report(self) -> dict[str, Any]:
             """Return the arguments of `record_import`. Raises `ValidationError`."""
             return {
@@ -388,6 +407,7 @@ def build_edit_form(languages: Sequence[str]) -> Any:
         setattr(EditForm, f"text_{code}", build_letter_field(code))
         setattr(EditForm, f"version_{code}", IntegerField(validators=[InputRequired()], widget=HiddenInput()))
         setattr(EditForm, f"began_{code}", StringField(widget=HiddenInput()))
+        setattr(EditForm, f"conflicts_{code}", HiddenField())
     return EditForm
 
 

@@ -41,6 +41,24 @@ class EditorRecipientForm(RecipientForm):
         for name, value in values.items():
             self[name].data = value
 
+    def merge_file_recipient(self, base: Mapping[str, str], returned: EditorRecipientForm) -> None:
+        """Fill in the fields that differ between *base* and the form of a *returned* file.
+
+        If one has also been changed here since *base*, saving reports the conflict.
+        """
+        saved = dict(parse_qsl(self.saved_recipient.data, keep_blank_values=True))
+        for name, value in returned.read_fields().items():
+            old = base.get(name, "")
+            if value.split() != old.split():
+                if (self[name].data or "").split() != old.split():
+                    saved[name] = old
+                self[name].data = value
+        self.remember_stored(saved)
+
+    def read_fields(self) -> dict[str, str]:
+        """Return the value of each of the recipient's fields."""
+        return {name: self[name].data or "" for name in format_addressee({})}
+
     def import_recipient(self, imported: ImportedLetter, stored: Mapping[str, Any]) -> ImportedLetter:
         """Fill in a file's inside address and copies. Return the letter without the notice about them."""
         if not self.saved_recipient.data:

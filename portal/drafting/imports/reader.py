@@ -34,7 +34,7 @@ from portal.document.lists import DECIMAL
 from portal.document.plain_text import MAX_SOURCE, ParsedText, text_to_source
 from portal.drafting.docx.deadlines import split_deadline_mark
 from portal.drafting.docx.package import MAX_BYTES, make_file_error, open_docx
-from portal.drafting.docx.structure import DIGEST_NAME, SUBJECT_STYLE_NAME
+from portal.drafting.docx.structure import DIGEST_NAME, DOWNLOAD_NAME, RECIPIENT_NAME, SUBJECT_STYLE_NAME
 from portal.drafting.finished_pdf import build_pdf_document
 from portal.drafting.imports.assembly import LetterParts, find_letter_parts
 from portal.drafting.imports.comparison import record_differences
@@ -67,7 +67,8 @@ class ImportedLetter:
     that was typed as a signatory. ``needs_review`` is true if any text was moved or removed. ``images`` maps
     the digest of each image file to the bytes to store. ``stationery`` has the removed headers and footers
     that hold only contact details. ``edited_addresses`` has the address blocks of an exported file that were
-    changed in Word, and ``source_digest`` identifies the text that it was exported from.
+    changed in Word, and ``source_digest`` identifies the text that it was exported from. ``download_id`` and
+    ``exported_recipient`` are those of its `DocxMetadata`.
 
     A finished PDF has ``pdf``, and its one text holds only a subject. ``confirm_changes`` means that the user
     accepted the pages that cleaning changed.
@@ -86,6 +87,8 @@ class ImportedLetter:
     stationery: tuple[str, ...] = ()
     edited_addresses: tuple[str, ...] = ()
     source_digest: str = ""
+    download_id: str = ""
+    exported_recipient: str = ""
 
     def to_document(self, default_subject: str) -> Document:
         """Return the document, which may still have errors. Its first language prevails."""
@@ -234,6 +237,7 @@ def build_letter(
     body_images = list_body_images(sections)
     images = {body_image.file: body.images[body_image.file] for body_image in body_images}
     stationery = list_stationery(body.losses)
+    properties = body.properties if isinstance(body, WordBody) else {}
     return ImportedLetter(
         texts,
         summarize_losses(drop_replaced_losses(body.losses, letter_parts.assignments)),
@@ -249,7 +253,11 @@ def build_letter(
         ),
         images=images,
         edited_addresses=tuple(text for loss, text in body.losses if loss is Loss.recipient),
-        source_digest=body.properties.get(DIGEST_NAME, "") if isinstance(body, WordBody) else "",
+        source_digest=properties.get(DIGEST_NAME, ""),
+        download_id=properties.get(DOWNLOAD_NAME, ""),
+        exported_recipient="".join(
+            properties[name] for name in sorted(properties) if name.startswith(RECIPIENT_NAME)
+        ),
     )
 
 

@@ -206,6 +206,8 @@ def _reports_inseparable_parts(
         try:
             return view(proposal_id)
         except decisions.InseparableParts as error:
+            if "text" in request.form:
+                raise  # The error page shows the wording that was typed.
             flash_problem(error.sentence)
             letter = db.read(decisions.get_proposal_letter, current_actor(), proposal_id=proposal_id)
             back = validate_local_path(request.values.get("back"))

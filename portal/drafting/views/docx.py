@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from itertools import chain
 from operator import itemgetter
 from typing import Any, Final
+from urllib.parse import urlencode
 
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
@@ -17,10 +18,12 @@ from wtforms.validators import Length, Regexp
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.campaigns.forms import format_addressee
 from portal.campaigns.participation import list_participants
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
+from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.document.diff import DiffKind, DiffPiece
 from portal.document.document import Document, list_body_images
@@ -103,6 +106,9 @@ def send_word_file(
     else:
         document, metadata = text, DocxMetadata(letter.number, 0, current_actor().at)
     require_typed_text(document)
+    stored = addressee or db.fetch(campaigns.load_campaign, letter.campaign_id).addressee
+    if for_comments:
+        metadata = replace(metadata, download_id=new_id(), recipient=urlencode(format_addressee(stored)))
     files = current_installation().files
     body_images = list_body_images(chain(*document.sections.values()))
     data = writer.write_docx(
@@ -110,7 +116,7 @@ def send_word_file(
         metadata,
         numbered=is_letter_numbered(letter.id),
         images={body_image.file: files.get(body_image.file) for body_image in body_images},
-        addressee=addressee or load_addressee(letter),
+        addressee=addressee or add_agent(letter, stored),
         sender=sender,
         for_comments=for_comments,
     )
@@ -118,9 +124,8 @@ def send_word_file(
     return make_download_response(data, f"{subject} ({metadata.revision or 'draft'}).docx", MIMETYPE)
 
 
-def load_addressee(letter: LetterView) -> dict[str, Any]:
-    """Return the current addressee as the letter prints it, with any agent for service."""
-    addressee = db.fetch(campaigns.load_campaign, letter.campaign_id).addressee
+def add_agent(letter: LetterView, addressee: Mapping[str, Any]) -> dict[str, Any]:
+    """Return *addressee* as the letter prints it, with any agent for service."""
     agent = (letter.brief.get("addressee") or {}).get("agent")
     return {**addressee, "address": format_address_with_agent(addressee.get("address") or {}, agent)}
 

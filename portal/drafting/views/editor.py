@@ -6,6 +6,7 @@ import re
 from collections.abc import Collection, Mapping
 from dataclasses import asdict, replace
 from typing import Any, Final
+from urllib.parse import parse_qsl
 
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
@@ -21,16 +22,16 @@ from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
 from portal.document import merge, plain_text
 from portal.document.blocks import build_sections, list_entries
-from portal.document.document import Block, BlockKind, BodyImage
+from portal.document.document import Block, BlockKind, BodyImage, Document
 from portal.document.edits import get_passage_source
 from portal.document.inline import escape_inline, to_plain_text
 from portal.document.validation import check_block_text
-from portal.drafting import images, service, working_copy
+from portal.drafting import exported_texts, images, service, working_copy
 from portal.drafting.discussion import discarded
 from portal.drafting.discussion.passages import get_language_text
 from portal.drafting.docx.package import make_file_error
-from portal.drafting.exported_texts import export_working_copy, find_exported_text
 from portal.drafting.forms.letters import build_edit_form, list_language_choices
+from portal.drafting.forms.recipient import EditorRecipientForm
 from portal.drafting.imports.comparison import record_differences
 from portal.drafting.imports.html import read_html
 from portal.drafting.imports.losses import summarize_losses
@@ -42,7 +43,7 @@ from portal.drafting.imports.typed_lists import read_typed_lists
 from portal.drafting.prosemirror import sections_to_json
 from portal.drafting.service import LetterView
 from portal.drafting.views.base import bp
-from portal.drafting.views.docx import load_addressee, send_word_file
+from portal.drafting.views.docx import add_agent, send_word_file
 from portal.drafting.views.finished_pdf import edit_pdf_letter, get_continue_url, replace_with_upload
 from portal.drafting.views.wizard import is_autosave_request
 from portal.drafting.working_copy import StaleTextError, WorkingCopyText
@@ -78,7 +79,7 @@ def edit(letter_id: str) -> ResponseReturnValue:
 def _download_word_file(act: Actor, view: LetterView) -> ResponseReturnValue:
     """Send the saved text as a Word file, or return to the editor, which lists its errors."""
     try:
-        document = db.run(export_working_copy, act, letter_id=view.id)
+        document = db.run(exported_texts.export_working_copy, act, letter_id=view.id)
     except ValidationError:
         return redirect(url_for(".edit", letter_id=view.id), 303)
     return send_word_file(view, document)
@@ -106,6 +107,7 @@ def _edit_text(
         }
     elif "merge" in request.form:
         context["merged"] = _merge_into_form(view, form)
+        context["conflicts"] = form.track_conflicts(context["merged"])
     elif "import" in request.form:
         response, context = _import_upload(view, form)
         if response:
@@ -118,14 +120,14 @@ def _edit_text(
     copy = db.read(working_copy.get_working_copy, act, letter_id=view.id)
     context |= {"copy": copy, "other_editors": other_editors, "is_autosave": is_autosave_request()}
     context["conflicts"] = {
-        code: [merge.diff_sources(*pair) for pair in result.touching]
-        for code, result in context.get("merged", {}).items()
+        code: [merge.diff_sources(*pair) for pair in pairs]
+        for code, pairs in context.get("conflicts", {}).items()
     }
     choices = list_language_choices(view.languages)
     page = render_template("drafting/edit.html", letter=view, form=form, language_choices=choices, **context)
-    return page, 409 if {"clash", "has_conflicts", "undone"} & set(
-        context
-    ) else 422 if form.errors or context.get("rejected") else 200
+    if any(map(context.get, ("clash", "conflicts", "undone"))):
+        return page, 409
+    return page, 422 if form.errors or context.get("rejected") else 200
 
 
 def _require_same_languages(view: LetterView) -> None:
@@ -217,7 +219,15 @@ def _import_into_form(view: LetterView, form: Any, imported: ImportedLetter) -> 
         )
         raise make_file_error(message)
     _save_images(imported.images.values())
-    base, merged = db.fetch(find_exported_text, view.id, imported.source_digest), {}
+    base = db.fetch(exported_texts.find_exported_text, view.id, imported.source_digest)
+    previous, merged, since_upload = None, {}, {}
+    if base and imported.download_id:
+        imported, previous = _track_upload(view, form, imported)
+        base = previous or base
+    else:
+        imported = form.import_recipient(
+            imported, add_agent(view, db.fetch(load_campaign, view.campaign_id).addressee)
+        )
     for (code, text), exported_as in zip(texts.items(), imported.texts, strict=True):
         field = form[f"text_{code}"]
         current = plain_text.SourceParser(field.data or "").text
@@ -229,17 +239,44 @@ def _import_into_form(view: LetterView, form: Any, imported: ImportedLetter) -> 
         if base and exported_as in base.languages:
             original = replace(get_language_text(base, exported_as), subject_style=style)
             sources = plain_text.text_to_source(original, code), field.data or "", source
-            merged[code] = merge.merge_texts(*map(plain_text.remove_ids, sources), by_word=True)
+            old, theirs, yours = map(plain_text.remove_ids, sources)
+            merged[code] = merge.merge_texts(old, theirs, yours, by_word=True)
+            if previous and (changes := merge.list_changed_passages(old, yours)):
+                since_upload[code] = changes
         field.data = merged[code].text if code in merged else plain_text.remove_ids(source)
-    imported = form.import_recipient(imported, load_addressee(view))
     form.hold_report(imported, replaces_text=len(texts) == len(view.languages))
     is_replaced = len(merged) < len(texts) or request.form.get("unsaved_import") == "replaced"
-    context = {
+    return {
         "imported": "replaced" if is_replaced else "merged",
         "notices": imported.notices,
         "merged": merged,
+        "conflicts": form.track_conflicts(merged),
+        "since_upload": since_upload,
     }
-    return context | ({"has_conflicts": True} if any(result.touching for result in merged.values()) else {})
+
+
+def _track_upload(
+    view: LetterView, form: Any, imported: ImportedLetter
+) -> tuple[ImportedLetter, Document | None]:
+    """Store an exported file's upload and merge its recipient. Also return its previous upload's text."""
+    exported = dict(parse_qsl(imported.exported_recipient))
+    returned = EditorRecipientForm(None, data=exported, meta={"csrf": False})
+    returned.remember_stored(returned.read_fields())
+    found = db.fetch(exported_texts.find_previous_upload, view.id, imported.download_id, form.upload_ids)
+    previous, base = found or (None, exported)
+    if form.saved_recipient.data:
+        imported = returned.import_recipient(imported, add_agent(view, returned.read_addressee()))
+        form.merge_file_recipient(base, returned)
+    upload_id = db.run(
+        exported_texts.store_upload,
+        current_actor(),
+        letter_id=view.id,
+        download_id=imported.download_id,
+        document=imported.to_document(""),
+        recipient=returned.read_fields() if form.saved_recipient.data else base,
+    )
+    form.uploads.data = " ".join([*form.upload_ids, upload_id])
+    return imported, previous
 
 
 def _add_image_to_form(view: LetterView, form: Any) -> dict[str, Any]:
@@ -286,8 +323,8 @@ def _merge_and_save(act: Actor, view: LetterView, form: Any) -> dict[str, Any]:
     """
     may_merge = not (is_autosave_request() or view.pdf_file or "replace" in request.form)
     merged = _merge_into_form(view, form, is_unasked=True) if may_merge else {}
-    if any(result.touching for result in merged.values()):
-        return {"merged": merged, "has_conflicts": True}
+    if conflicts := form.track_conflicts(merged):
+        return {"conflicts": conflicts, "can_keep_both": not merged}
     if request.form.get("unsaved_import") == "replaced" and "discard_accepted" not in request.form:
         sources = {code: form[f"text_{code}"].data or "" for code in view.languages}
         if undone := db.fetch(discarded.list_undone_wordings, view.id, sources):
@@ -347,6 +384,8 @@ def _save_edited(act: Actor, view: LetterView, form: Any) -> None:
         copy = working_copy.save_texts(session, act, letter_id=view.id, texts=texts, versions=versions)
         if not is_autosave:  # A pause between cutting a paragraph and pasting it discards nothing.
             discarded.reopen_discarded(session, act, view.id)
+        if form.upload_ids:
+            exported_texts.mark_uploads_saved(session, view.id, form.upload_ids)
         if any(report.values()):
             record_import(session, act, letter_id=view.id, **report)
         return copy

@@ -75,7 +75,7 @@ def test_save_merges_another_edit_but_autosave_does_not(app: Flask, scenario: Si
     assert "Mine." not in get_saved_texts(scenario)["en"]
     conflict = staff.post(url, data=my_form)
     assert conflict.status_code == 409, "both inserted at one place"
-    assert staff.post(url, data=get_form_fields(conflict.text)).status_code == 303
+    assert staff.post(url, data=get_form_fields(conflict.text) | {"keep_both": "yes"}).status_code == 303
     assert "Theirs.\n\nMine." in get_saved_texts(scenario)["en"]
 
 

@@ -142,3 +142,38 @@ def test_copy_that_is_edited_in_word_leaves_the_recipient_as_it_is(draft):
     saved = db.fetch(campaigns.load_campaign, view.id).addressee
     assert (saved["names"], saved["cc"]) == (view.addressee["names"], ["Port Board"])
     assert "Board" not in draft.text
+
+
+@pytest.mark.variation
+def test_upload_that_was_not_saved_is_not_the_base_of_the_next(draft):
+    word = draft.download()
+    word.replace("12", "14")
+    draft.upload(word.save())
+    word.replace("June", "July")
+    draft.submit(draft.upload(word.save()), "Save")
+    assert "July.\n\nThey would close 14" in draft.text
+
+
+def test_second_upload_shows_and_applies_its_differences_from_the_first(draft):
+    word = draft.download()
+    original = word.save()
+    word.add(word.find(ARCHIVES), "Reply soon.")
+    draft.submit(draft.upload(word.save()), "Save")
+    page = draft.upload(original)
+    assert "was uploaded before" in page.text
+    assert "Reply soon." in page.text
+    draft.submit(page, "Save")
+    assert "Reply soon." not in draft.text
+
+
+@pytest.mark.parametrize(
+    ("button", "deleted", "months"),
+    [("Keep both", "", ["July", "March"]), ("Save", FEES.replace("June", "July"), ["March"])],
+)
+def test_conflict_is_saved_only_once_it_is_decided(draft, button, deleted, months):
+    stale = draft.staff.get(f"{draft.path}/edit")
+    edit(draft, "June", "July")
+    again = draft.submit(draft.submit(stale, "Save", "text_en", "June", "March"), "Save")
+    assert (again.status_code, "March" in draft.text) == (409, False)
+    assert draft.submit(again, button, "text_en", deleted).status_code == 303
+    assert [month for month in ("July", "March") if month in draft.text] == months
