@@ -372,11 +372,13 @@ def _list_correction_todos(session: Session, act: Actor, status: CampaignStatus)
 def _list_corrected_signer_todos(session: Session, letter_id: str) -> Iterable[TodoItem]:
     """Offer each name that a signer corrected for the company's details."""
     for row, name in list_corrected_signers(session, letter_id):
+        if (member := load_member(session, row.member_id)).left_at:
+            continue
         yield TodoItem(
             msg(
                 "%(old)s of %(company)s corrected their name to “%(new)s”.",
                 old=row.name,
-                company=LocalizedName("—", names=row.names),
+                company=LocalizedName("—", names=member.names),
                 new=name,
             ),
             "people.correct_person",

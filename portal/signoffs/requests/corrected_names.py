@@ -14,7 +14,7 @@ from sqlalchemy.orm import Session
 
 from portal.drafting.models import Letter
 from portal.identity.people.service import people_subquery
-from portal.members.models import Member
+from portal.members.invitations.signers import is_supporter
 from portal.signoffs.models import Round, Signoff
 from portal.signoffs.requests.models import IS_CURRENT, SignatureRequest, is_for_letter
 
@@ -64,12 +64,9 @@ def select_any_correction(round_id: str) -> sa.Exists:
 
 def list_corrected_signers(session: Session, letter_id: str) -> list[tuple[Any, str]]:
     """Return the request and corrected name of each member's signer whose correction staff could adopt."""
-    query = sa.select(SignatureRequest.__table__, Member.names, CORRECTION).where(
-        is_for_letter(letter_id),
-        IS_CURRENT,
-        Member.id == SignatureRequest.member_id,
-        Member.left_at.is_(None),
-        ~Member.is_supporter,
-    )
-    rows = session.execute(query.order_by(SignatureRequest.id))
-    return [(row, name) for row in rows if (name := get_reader_name(row)) != row.name]
+    query = sa.select(SignatureRequest.__table__, CORRECTION).where(is_for_letter(letter_id), IS_CURRENT)
+    return [
+        (row, name)
+        for row in session.execute(query.order_by(SignatureRequest.id)).all()
+        if (name := get_reader_name(row)) != row.name and not is_supporter(session, row.member_id)
+    ]

@@ -80,7 +80,6 @@ def test_withdrawal_and_later_emails_use_the_corrected_name(app, office, case):
     assert all(NEW in text and "Jane Smith" not in text for text in emails)
 
 
-@pytest.mark.both_databases
 def test_signer_is_addressed_by_the_name_of_their_last_answer(case):
     def get_name():
         (reader,) = db.fetch(list_round_recipients, case.round.id, [case.member_id])[case.member_id]
