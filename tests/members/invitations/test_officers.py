@@ -91,6 +91,6 @@ def test_verification_is_offered_only_if_a_third_person_can_give_it(app):
     client, path = client_for(app, admin.person_id), f"/seats/{holder.id}"
     page = client.get(path).text
     assert f"{path}/authority" not in page
-    assert "no other staff user who could verify" in page
+    assert "確認できる事務局担当者がほかにいません" in page
     give_seat(make_person("bo@alliance.example", "Bo Lund"), None, Role.case_manager)
     assert f"{path}/authority" in client.get(path).text
