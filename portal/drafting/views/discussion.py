@@ -206,7 +206,7 @@ def _reports_inseparable_parts(
         try:
             return view(proposal_id)
         except decisions.InseparableParts as error:
-            if "text" in request.form:
+            if request.form.get("text"):
                 raise  # The error page shows the wording that was typed.
             flash_problem(error.sentence)
             letter = db.read(decisions.get_proposal_letter, current_actor(), proposal_id=proposal_id)

@@ -147,8 +147,7 @@ def test_neither_half_applies_if_they_conflict_with_an_accepted_change(draft, ed
         assert "cannot be applied together" in page.text
         assert f"{url}/decline" in page.text
     response = draft.submit(page, "Accept proposal")
-    page = draft.staff.get(response.location) if response.location else response
-    assert "cannot be applied together" in page.text
+    assert "cannot be applied together" in draft.staff.get(response.location).text
     assert draft.text == before
 
 
