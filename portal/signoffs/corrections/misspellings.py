@@ -26,8 +26,8 @@ def is_similar_spelling(before: str, after: str) -> bool:
 def is_misspelling(written: str, intended: str) -> bool:
     """Return True if *written* may be a typo for the protected word *intended*.
 
-    That is a spelling one edit away that is not itself a word ("adn", but not "now" for "not"), the word with a
-    stray space in it ("with out", but not "now here"), or one of three commonly confused pairs.
+    That is a spelling one edit away that is not itself a word ("adn", but not "now" for "not"), the word with
+    a stray space in it ("with out", but not "now here"), or one of three commonly confused pairs.
     """
     written, intended = written.lower(), intended.lower()
     if {written, intended} in _CONFUSED_PAIRS:
