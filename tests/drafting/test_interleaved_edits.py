@@ -186,6 +186,9 @@ class Team:
     def upload(self, who, data, edit):
         """Upload and save a file, which stays open in Word. Return False after a conflict."""
         page = self.draft.upload(data, self.staff[who])
+        if "Change the earlier edits" in page.text:  # Each editor has their own file.
+            url, values = read_form(page, "Change the earlier edits")
+            page = self.staff[who].post(url, data=values)
         assert page.status_code in {200, 409}
         if page.status_code == 200:
             url, values = read_form(page, "Save")

@@ -6,7 +6,6 @@ import re
 from collections.abc import Collection, Mapping
 from dataclasses import asdict, replace
 from typing import Any, Final
-from urllib.parse import parse_qsl
 
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
@@ -22,7 +21,7 @@ from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
 from portal.document import merge, plain_text
 from portal.document.blocks import build_sections, list_entries
-from portal.document.document import Block, BlockKind, BodyImage, Document
+from portal.document.document import Block, BlockKind, BodyImage
 from portal.document.edits import get_passage_source
 from portal.document.inline import escape_inline, to_plain_text
 from portal.document.validation import check_block_text
@@ -31,7 +30,6 @@ from portal.drafting.discussion import discarded
 from portal.drafting.discussion.passages import get_language_text
 from portal.drafting.docx.package import make_file_error
 from portal.drafting.forms.letters import build_edit_form, list_language_choices
-from portal.drafting.forms.recipient import EditorRecipientForm
 from portal.drafting.imports.comparison import record_differences
 from portal.drafting.imports.html import read_html
 from portal.drafting.imports.losses import summarize_losses
@@ -45,6 +43,7 @@ from portal.drafting.service import LetterView
 from portal.drafting.views.base import bp
 from portal.drafting.views.docx import add_agent, send_word_file
 from portal.drafting.views.finished_pdf import edit_pdf_letter, get_continue_url, replace_with_upload
+from portal.drafting.views.returned_file import ReturnedFile
 from portal.drafting.views.wizard import is_autosave_request
 from portal.drafting.working_copy import StaleTextError, WorkingCopyText
 from portal.web.access import route
@@ -125,7 +124,7 @@ def _edit_text(
     }
     choices = list_language_choices(view.languages)
     page = render_template("drafting/edit.html", letter=view, form=form, language_choices=choices, **context)
-    if any(map(context.get, ("clash", "conflicts", "undone"))):
+    if any(map(context.get, ("clash", "conflicts", "undone", "lacking"))):
         return page, 409
     return page, 422 if form.errors or context.get("rejected") else 200
 
@@ -189,7 +188,7 @@ def _import_upload(view: LetterView, form: Any) -> tuple[ResponseReturnValue | N
             return replace_with_upload(view, form, _keep_subject(view, form, imported)), {}
         if imported:
             context = _import_into_form(view, form, imported)
-            for upload in request.files.getlist("file"):
+            for upload in () if "lacking" in context else request.files.getlist("file"):
                 upload.close()  # The editor has its text now.
             return None, context
     if not form.pending:
@@ -207,7 +206,8 @@ def _keep_subject(view: LetterView, form: Any, imported: ImportedLetter) -> Impo
 def _import_into_form(view: LetterView, form: Any, imported: ImportedLetter) -> dict[str, Any]:
     """Merge the uploaded file into the form's text, without saving. Raises `ValidationError`.
 
-    The file replaces the text instead if the text that it was exported from is unknown.
+    The file replaces the text instead if the text that it was exported from is unknown. If it lacks edits of
+    its previous upload, it may be another reviewer's copy, so nothing is merged until the user has decided.
     """
     texts = dict(imported.texts)
     if len(texts) == len(view.languages) == 1:
@@ -220,10 +220,12 @@ def _import_into_form(view: LetterView, form: Any, imported: ImportedLetter) -> 
         raise make_file_error(message)
     _save_images(imported.images.values())
     base = db.fetch(exported_texts.find_exported_text, view.id, imported.source_digest)
-    previous, merged, since_upload = None, {}, {}
+    merged = {}
     if base and imported.download_id:
-        imported, previous = _track_upload(view, form, imported)
-        base = previous or base
+        upload = ReturnedFile.read(view, form, imported, base)
+        if upload.lacking and request.form["import"] not in {"undo", "keep"}:
+            return {"lacking": upload.lacking}
+        imported, base = upload.track(view, form, is_copy=request.form["import"] == "keep")
     else:
         imported = form.import_recipient(
             imported, add_agent(view, db.fetch(load_campaign, view.campaign_id).addressee)
@@ -239,10 +241,7 @@ def _import_into_form(view: LetterView, form: Any, imported: ImportedLetter) -> 
         if base and exported_as in base.languages:
             original = replace(get_language_text(base, exported_as), subject_style=style)
             sources = plain_text.text_to_source(original, code), field.data or "", source
-            old, theirs, yours = map(plain_text.remove_ids, sources)
-            merged[code] = merge.merge_texts(old, theirs, yours, by_word=True)
-            if previous and (changes := merge.list_changed_passages(old, yours)):
-                since_upload[code] = changes
+            merged[code] = merge.merge_texts(*map(plain_text.remove_ids, sources), by_word=True)
         field.data = merged[code].text if code in merged else plain_text.remove_ids(source)
     form.hold_report(imported, replaces_text=len(texts) == len(view.languages))
     is_replaced = len(merged) < len(texts) or request.form.get("unsaved_import") == "replaced"
@@ -251,32 +250,7 @@ def _import_into_form(view: LetterView, form: Any, imported: ImportedLetter) -> 
         "notices": imported.notices,
         "merged": merged,
         "conflicts": form.track_conflicts(merged),
-        "since_upload": since_upload,
     }
-
-
-def _track_upload(
-    view: LetterView, form: Any, imported: ImportedLetter
-) -> tuple[ImportedLetter, Document | None]:
-    """Store an exported file's upload and merge its recipient. Also return its previous upload's text."""
-    exported = dict(parse_qsl(imported.exported_recipient))
-    returned = EditorRecipientForm(None, data=exported, meta={"csrf": False})
-    returned.remember_stored(returned.read_fields())
-    found = db.fetch(exported_texts.find_previous_upload, view.id, imported.download_id, form.upload_ids)
-    previous, base = found or (None, exported)
-    if form.saved_recipient.data:
-        imported = returned.import_recipient(imported, add_agent(view, returned.read_addressee()))
-        form.merge_file_recipient(base, returned)
-    upload_id = db.run(
-        exported_texts.store_upload,
-        current_actor(),
-        letter_id=view.id,
-        download_id=imported.download_id,
-        document=imported.to_document(""),
-        recipient=returned.read_fields() if form.saved_recipient.data else base,
-    )
-    form.uploads.data = " ".join([*form.upload_ids, upload_id])
-    return imported, previous
 
 
 def _add_image_to_form(view: LetterView, form: Any) -> dict[str, Any]:

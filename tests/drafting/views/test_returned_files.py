@@ -154,16 +154,26 @@ def test_upload_that_was_not_saved_is_not_the_base_of_the_next(draft):
     assert "July.\n\nThey would close 14" in draft.text
 
 
-def test_second_upload_shows_and_applies_its_differences_from_the_first(draft):
+@pytest.mark.parametrize(("answer", "is_kept"), [("Keep", True), ("Change", False)])
+def test_upload_that_lacks_an_earlier_uploads_edit_asks_about_it(draft, answer, is_kept):
     word = draft.download()
-    original = word.save()
+    other = WordSimulator(word.save())
     word.add(word.find(ARCHIVES), "Reply soon.")
     draft.submit(draft.upload(word.save()), "Save")
-    page = draft.upload(original)
-    assert "was uploaded before" in page.text
-    assert "Reply soon." in page.text
-    draft.submit(page, "Save")
-    assert "Reply soon." not in draft.text
+    other.replace("June", "July")
+    question = draft.upload(other.save())
+    assert (question.status_code, "Reply soon." in question.text) == (409, True)
+    draft.submit(draft.submit(question, f"{answer} the earlier edits"), "Save")
+    assert ("Reply soon." in draft.text, "July" in draft.text) == (is_kept, True)
+
+
+def test_upload_that_only_adds_to_an_earlier_upload_asks_nothing(draft):
+    word = draft.download()
+    word.add(word.find(ARCHIVES), "Reply soon.")
+    draft.submit(draft.upload(word.save()), "Save")
+    word.replace("June", "July")
+    draft.submit(draft.upload(word.save()), "Save")
+    assert (draft.text.count("Reply soon."), "July" in draft.text) == (1, True)
 
 
 @pytest.mark.parametrize(
