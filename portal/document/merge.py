@@ -77,8 +77,8 @@ def merge_texts(base: str, theirs: str, yours: str, *, by_word: bool = False) ->
             result += your_side
             conflicts.append(
                 (
-                    _describe(their_side or _find_moved(your_side, versions[1], versions[0])),
-                    _describe(your_side or _find_moved(their_side, versions[2], versions[0])),
+                    _describe(their_side or _find_new_versions(your_side, versions[1], versions[0])),
+                    _describe(your_side or _find_new_versions(their_side, versions[2], versions[0])),
                 )
             )
     shown = "\n".join(text for pair in conflicts for text in pair)
@@ -88,21 +88,25 @@ def merge_texts(base: str, theirs: str, yours: str, *, by_word: bool = False) ->
     return MergeResult(_join_renumbered(result), tuple(conflicts))
 
 
-def has_both_versions(text: str, theirs: str, yours: str) -> bool:
-    """Return True if *text* still has both sides of a conflict, or all the sentences in which they differ."""
-    found, first, second = (
+def has_both_versions(text: str, theirs: str, yours: str, *, saved: str) -> bool:
+    """Return True if *text* still has both sides of a conflict, or all the sentences in which they differ.
+
+    A sentence also counts if it was reworded into one that the *saved* text lacks.
+    """
+    found, first, second, known = (
         Counter(
             unit.strip() for unit in _split_units(_split_normalized(source)) if not isinstance(unit, Syntax)
         )
-        for source in (text, theirs, yours)
+        for source in (text, theirs, yours, saved)
     )
     if first - second and second - first:
-        return (first - second) + (second - first) <= found
+        missing, new = (first - second) + (second - first) - found, found - (known | first | second)
+        return missing.total() <= len(_find_new_versions([*missing], [*new], []))
     return bool(first and second) and first + second <= found
 
 
-def _find_moved(passages: list[str], side: list[str], base: list[str]) -> list[str]:
-    """Return the new versions of *passages* that *side* has elsewhere. Otherwise it deleted them."""
+def _find_new_versions(passages: list[str], side: list[str], base: list[str]) -> list[str]:
+    """Return the passages of *side* that *base* lacks and that resemble one of *passages*."""
     return [
         new
         for new in side
@@ -114,11 +118,13 @@ def _find_moved(passages: list[str], side: list[str], base: list[str]) -> list[s
 def _follow_moves(versions: Sequence[list[str]]) -> list[list[str]]:
     """Where one side only moved a passage, give the other side's edit of it to all three versions."""
     base, theirs, yours = versions
-    edited = _find_moved_edits(base, theirs, yours) | _find_moved_edits(base, yours, theirs)
+    edited = _find_new_versions_edits(base, theirs, yours) | _find_new_versions_edits(base, yours, theirs)
     return [[new for old in passages for new in edited.get(old, (old,))] for passages in versions]
 
 
-def _find_moved_edits(base: list[str], moved: list[str], edited: list[str]) -> dict[str, tuple[str, ...]]:
+def _find_new_versions_edits(
+    base: list[str], moved: list[str], edited: list[str]
+) -> dict[str, tuple[str, ...]]:
     """Map each passage that is elsewhere in *moved* to its rewording or its parts in *edited*."""
     displaced = {old for edit in find_edits(base, moved, 0) for old in base[edit.start : edit.end]}
     edits = list(find_edits(base, edited, 1))

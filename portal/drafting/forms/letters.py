@@ -389,7 +389,8 @@ def build_edit_form(languages: Sequence[str]) -> Any:
             for code in languages:
                 field, text = self[f"conflicts_{code}"], self[f"text_{code}"].data or ""
                 earlier = () if "keep_both" in request.form else parse_qsl(field.data or "")
-                pairs = [pair for pair in earlier if has_both_versions(text, *pair)]
+                saved = self[f"began_{code}"].data or ""
+                pairs = [pair for pair in earlier if has_both_versions(text, *pair, saved=saved)]
                 if pairs := [*pairs, *(merged[code].touching if code in merged else ())]:
                     conflicts[code] = pairs
                 field.data = urlencode(pairs)

@@ -187,3 +187,13 @@ def test_conflict_is_saved_only_once_it_is_decided(draft, button, deleted, month
     assert (again.status_code, "March" in draft.text) == (409, False)
     assert draft.submit(again, button, "text_en", deleted).status_code == 303
     assert [month for month in ("July", "March") if month in draft.text] == months
+
+
+def test_conflict_stays_open_if_one_version_is_only_reworded(draft):
+    stale = draft.staff.get(f"{draft.path}/edit")
+    edit(draft, "June", "July")
+    conflict = draft.submit(stale, "Save", "text_en", "June", "March")
+    again = draft.submit(conflict, "Save", "text_en", "March", "late March")
+    assert (again.status_code, "March" in draft.text) == (409, False)
+    assert draft.submit(again, "Save", "text_en", FEES.replace("June", "July")).status_code == 303
+    assert ("late March" in draft.text, "July" in draft.text) == (True, False)
