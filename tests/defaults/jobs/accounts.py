@@ -102,6 +102,6 @@ class EraseInvitedStaff(_AdministratorJob):
         assert (
             db.fetch(lambda session: session.query(Task).filter(Task.file_digest.is_not(None)).count()) == 0
         )
-        invitations = db.read(list_invitations, self.actor, member_id=None)
+        invitations = db.read(list_invitations, self.actor, member_id=None, with_erased=True)
         assert {one.state for one in invitations if "other@" not in one.email} == {"revoked"}
         assert "/erase" not in self.browser.get("/search?q=noor")
