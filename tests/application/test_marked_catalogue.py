@@ -115,7 +115,7 @@ def test_no_email_contains_untranslated_text(installation: Installation, corpus:
         ("<p>a@b.example https://x.example/y FCA-2026-0001 0123456789abcdef</p>", []),
         ("<p>SHA-256 PDF</p>", []),
         ("<p>表示</p>", ["表示"]),
-        ("<p><em>Urheberrechtsgesetz</em> <q>…the facts set out above…</q></p>", []),
+        ("<p><em>Urheberrechtsgesetz</em> <q>…may have been used…</q></p>", []),
         ("<blockquote><em>Bad excerpt</em></blockquote>", ["Bad excerpt"]),
         ('<input type="submit" value="Go on" aria-label="〖x〗">', ["Go on"]),
     ],
