@@ -366,9 +366,10 @@ def test_name_greeting_and_address_are_corrected_together(site, method):  # noqa
         file = io.BytesIO()
         with ZipFile(io.BytesIO(exported)) as source, ZipFile(file, "w") as target:
             for name in source.namelist():
-                target.writestr(
-                    name, source.read(name).replace(b"Clark", b"Clarke").replace(b"113 Q", b"131 Q")
-                )
+                part = source.read(name)
+                if name == "word/document.xml":
+                    part = part.replace(b"Clark", b"Clarke").replace(b"113 Q", b"131 Q")
+                target.writestr(name, part)
         for data in (exported, file.getvalue()):
             page = submit_editor(vote, page, file=(io.BytesIO(data), "a.docx"), **{"import": "review"})
             assert "will not change" not in page

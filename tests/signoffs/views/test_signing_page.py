@@ -115,7 +115,7 @@ def test_replacing_works_list_after_signing_asks_for_new_signature(site, monkeyp
 def test_uploaded_works_list_shows_notices_before_submit_button(site):
     round_id, signatory = open_vote(site), site.member(0)
     set_invited(site)
-    upload_file = (io.BytesIO(b"Title,Year\nQuiet Pier,2019\nTotal,\n"), "works.csv")
+    upload_file = (io.BytesIO(b"Title,Year,Owner\nQuiet Pier,2019,Gull Rights\n"), "works.csv")
     page = site.get(signatory, site.post(signatory, f"/rounds/{round_id}/works", file=upload_file).location)
     assert page.index("Check before you continue") < page.index("Submit this list")
 

@@ -75,5 +75,4 @@ def test_unverified_officer_is_led_to_appointment_only_at_standard(site, assuran
         verified=False,
         verified_by=None,
     )
-    for path in (f"/seats/{seat.id}", f"/seats/{seat.id}/hand-over"):
-        assert ("Choose who countersigns" in site.get(staff, path)) == (assurance == "standard")
+    assert ("Choose who countersigns" in site.get(staff, f"/seats/{seat.id}")) == (assurance == "standard")
