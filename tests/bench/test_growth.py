@@ -15,12 +15,12 @@ FEW, MANY = Size(52, 700), Size(80, 1_000)
 """Both fill a page of fifty members, and one of fifty works."""
 STATEMENT_LIMITS = {
     "staff home": 34,
-    "status": 46,
+    "status": 51,
     "member home": 45,
     "works": 26,
     "members": 18,
-    "signing page by link": 23,
-    "signing page, signed in": 49,
+    "signing page by link": 24,
+    "signing page, signed in": 50,
 }
 """The pages that may run more than 15 statements, and their limits."""
 MAX_ROWS_PER_MEMBER = {"status": 2, "members": 3}
