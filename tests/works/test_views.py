@@ -33,7 +33,7 @@ def upload(client, home, data: bytes, name="works.csv"):
     return submit(client, f"{home}/upload", on=home, file=(io.BytesIO(data), name))
 
 
-CSV = "題名,種別,始期,備考\n霧の灯台守,テレビ,平成26年,x\n潮騒ロケット,テレビ,20x1,\n塩の道,映画,2013,\n".encode(
+CSV = "題名,種別,始期,備考\n霧の灯台守,テレビ,平成26年,再\n潮騒ロケット,テレビ,20x1,\n塩の道,映画,2013,\n".encode(
     "cp932"
 )
 
