@@ -65,7 +65,7 @@ def test_settings_page_saves_recipients(tmp_path, sqlite_database):
         staff = client_with_new_seat(app, act)
         fields = {"title_en": "Duty", "addressee_ja": "経済産業省", "order_rule": "gojuon"}
 
-        values = campaigns_api.CampaignEntry(**DETAILS).values()
+        values = campaigns_api.CampaignEntry(**DETAILS).values("gojuon")
         campaign = db.run(service.create_campaign, act, **values)
         assert campaign.collects_works
 
